@@ -39,6 +39,15 @@ fn catalogue_has_the_full_path_of_the_denominator() {
 }
 
 #[test]
+fn only_rates_say_that_their_zeros_are_sent() {
+    let fields: Vec<Value> = serde_json::from_str(&bare().counters(&REQUESTS).catalogue().json()).unwrap();
+
+    let with_key = fields.iter().filter(|field| field["sendsZeros"] == true);
+    let paths: Vec<_> = with_key.map(|field| field["path"].as_str().unwrap()).collect();
+    assert_eq!(paths, ["httpRequests.failed", "httpRequests.statuses"]);
+}
+
+#[test]
 fn denominator_is_named_as_in_reports() {
     /// A second part of a section.
     #[derive(Section)]

@@ -1,7 +1,32 @@
 //! Resolves the key `per`, which makes a counter a *rate*: its sum divided by that of another counter.
 
+use serde_json::Value;
+
 use super::Catalogue;
 use super::field::{Field, Kind};
+
+/// What it means for a rate if a report lacks its counter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MissingCounter {
+    /// The entry's `default` says that there were no events.
+    Zero,
+    /// The entry has `sendsZeros`, so the number of events is unknown.
+    Unknown,
+    /// Many products omit zeros, so there were no events, unless the report's version doesn't have the counter yet.
+    ZeroIfImplemented,
+}
+
+impl Field {
+    pub(crate) fn missing_counter(&self) -> MissingCounter {
+        let is_zero = |value: &Value| value.as_f64() == Some(0.0);
+        match &self.default {
+            Some(Value::Object(counts)) if counts.values().all(is_zero) => MissingCounter::Zero,
+            Some(number) if is_zero(number) => MissingCounter::Zero,
+            _ if self.sends_zeros == Some(true) => MissingCounter::Unknown,
+            _ => MissingCounter::ZeroIfImplemented,
+        }
+    }
+}
 
 impl Catalogue {
     /// Returns the counter that a field's `per` names, or `None` if it has no valid one.
@@ -45,7 +70,7 @@ fn is_plain_counter(field: &Field) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::catalogue::stored::StoredFile;
@@ -114,6 +139,21 @@ mod tests {
 
         assert_eq!(denominator_of_failed(&catalogue), Some("served"));
         assert!(StoredFile::new(&catalogue).text().contains(r#""per": "served""#));
+    }
+
+    #[test]
+    fn later_file_inherits_sends_zeros_and_can_override_it_with_a_default() {
+        let mut generated = failed_per("served");
+        generated["sendsZeros"] = true.into();
+        let titled = json!({ "path": "failed", "type": "count", "accumulates": true, "title": "Errors" });
+        let with_default = json!({ "path": "failed", "type": "count", "accumulates": true, "default": 0 });
+
+        let inherited = catalogue(&[generated.clone(), titled]);
+        assert_eq!(inherited.field("failed").unwrap().missing_counter(), MissingCounter::Unknown);
+        assert!(StoredFile::new(&inherited).text().contains(r#""sendsZeros": true"#));
+
+        let overridden = catalogue(&[generated, with_default]);
+        assert_eq!(overridden.field("failed").unwrap().missing_counter(), MissingCounter::Zero);
     }
 
     #[test]

@@ -165,6 +165,109 @@ fn rollout_of_either_counter_is_not_a_changing_rate() {
     }
 }
 
+#[test]
+fn release_that_fixes_all_failures_has_a_rate_of_0() {
+    let receiver = with_lines(&fields(), &[], upgrade(&shop(3, 100), &json!({ "orders": 100 })));
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.number("Rate"), "1.0%");
+    assert_eq!(page.row("By version", "2.0.0"), "−100% | 0% | 0% | 0% | 20");
+}
+
+#[test]
+fn version_between_a_backport_and_its_original_is_left_out() {
+    let lines = shop_lines(1..=40, 1..=15, |number, _| match number {
+        ..=10 => ("1.0.1", shop(4, 100)),
+        11..=20 => ("2.0.0", json!({ "orders": 100 })),
+        21..=30 => ("2.0.1", shop(2, 100)),
+        _ => ("2.0.2", json!({ "orders": 100 })),
+    });
+
+    let page = with_lines(&fields(), &[], lines).page(PAGE);
+    assert_eq!(page.number("Rate"), "2.0%");
+    assert_eq!(page.texts("#by-version tbody th"), ["2.0.2", "2.0.1", "1.0.1"]);
+}
+
+#[test]
+fn newer_version_without_the_denominator_is_left_out() {
+    let page = with_lines(&fields(), &[], upgrade(&shop(3, 100), &json!({ "failures": 3 }))).page(PAGE);
+
+    assert_eq!(page.number("Rate"), "3.0%");
+    assert_contains(&page.text(), "The rate excludes the versions that never sent one of its counters: 2.0.0.");
+    assert!(!page.text().contains("\"default\""));
+}
+
+#[test]
+fn page_names_three_of_the_versions_that_it_leaves_out() {
+    let lines = shop_lines(1..=6, 1..=15, |number, _| match number {
+        6 => ("2.0.0", shop(5, 100)),
+        _ => (["1.1.0", "1.2.0", "1.3.0", "1.9.0", "1.10.0"][number as usize - 1], json!({ "orders": 100 })),
+    });
+
+    assert_contains(
+        &with_lines(&fields(), &[], lines).page(PAGE).text(),
+        "counters: 1.10.0, 1.9.0, 1.3.0, 2 more. If they have shop.failures and only omit zeros, add \"default\": 0",
+    );
+}
+
+#[test]
+fn default_of_0_applies_to_the_reports_that_were_stored_without_it() {
+    let mut receiver = with_lines(&fields(), &[], upgrade(&json!({ "orders": 100 }), &shop(6, 100)));
+    let mut with_default = fields();
+    with_default[1]["default"] = json!(0);
+
+    change_catalogue(&mut receiver, &with_default);
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.number("Rate"), "4.0%");
+    assert_eq!(page.row("By version", "2.0.0"), "from 0 | – | 6.0% | 100% | 20");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 0% | 0% | 30");
+    assert_contains(&page.tooltips()[0], "Rate: 0%");
+}
+
+#[test]
+fn report_without_a_counter_is_left_out_if_zeros_are_sent() {
+    let mut fields = fields();
+    fields[1]["sendsZeros"] = json!(true);
+    let lines = shop_lines(1..=30, 1..=15, |number, days_ago| match (number + u128::from(days_ago)) % 5 {
+        0 => ("1.0.0", json!({ "orders": 100 })),
+        1 => ("1.0.0", json!({ "failures": 50 })),
+        _ => ("1.0.0", shop(2, 100)),
+    });
+
+    let page = with_lines(&fields, &[], lines).page(PAGE);
+    assert_eq!(page.number("Rate"), "2.0%");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 2.0% | 100% | 30");
+    assert!(page.tooltips().iter().all(|tooltip| !tooltip.contains("Rate") || tooltip.ends_with("Rate: 2%")));
+}
+
+#[test]
+fn label_is_0_wherever_its_field_was_sent_even_if_zeros_are_sent() {
+    let mut fields = fields();
+    fields[1] = json!({
+        "path": "shop.failures", "type": "counts", "accumulates": true, "labels": ["card", "stock"],
+        "per": "shop.orders", "sendsZeros": true,
+    });
+    let lines = shop_lines(1..=30, 1..=15, |number, _| match number {
+        ..=10 => ("1.0.0", json!({ "orders": 100, "failures": { "card": 6 } })),
+        11..=20 => ("1.0.0", json!({ "orders": 100, "failures": {} })),
+        _ => ("1.0.0", json!({ "orders": 100 })),
+    });
+
+    let page = with_lines(&fields, &[], lines).page("/fields/shop.failures%5Bcard%5D");
+    assert_eq!(page.number("Rate"), "3.0%");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 3.0% | 50% | 20");
+}
+
+#[test]
+fn rate_says_how_many_installations_sent_its_denominator() {
+    let lines = shop_lines(1..=23, 1..=15, |number, _| {
+        ("1.0.0", if number <= 13 { shop(1, 100) } else { json!({ "failures": 1 }) })
+    });
+
+    assert_contains(&with_lines(&fields(), &[], lines).page(PAGE).figure("Rate"), "Orders: reported by 13 of 23");
+}
+
 /// The day of a rollback has the counter of the newer version, and the number of the older one.
 #[test]
 fn rollback_does_not_credit_the_old_version_with_a_new_counter() {

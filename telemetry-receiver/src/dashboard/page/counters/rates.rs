@@ -1,14 +1,18 @@
 //! The figure, the chart and the overview's note of a counter that is divided by another.
 
 use super::in_the_last;
-use crate::catalogue::field::Field;
+use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::rates::MissingCounter;
+use crate::dashboard::audience::Share;
 use crate::dashboard::format::{DASH, change, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Chart, ChartKind, Colour, Figure, Point, RateNote, Series};
 use crate::dashboard::query::counters::Compared;
 use crate::dashboard::query::counters::rates::RateSums;
+use crate::dashboard::query::counters::rollouts::NO_VERSION;
 use crate::dashboard::query::trend::TrendDay;
 use crate::dashboard::rate_format::RateFormat;
+use crate::values::version::compare_versions;
 
 /// Stands for a change that has no percentage.
 pub(in crate::dashboard::page) const FROM_ZERO: &str = "from 0";
@@ -17,6 +21,9 @@ pub(in crate::dashboard::page) const SHARE_OF_EVENTS: &str = "Share of events";
 
 /// The rate without outliers is shown too if it is this many times lower or higher.
 const NOTICEABLE_FACTOR: f64 = 1.5;
+
+/// How many of the versions that a rate leaves out its page names.
+const MAX_NAMED_VERSIONS: usize = 3;
 
 /// A field's rate on one page.
 pub(in crate::dashboard::page) struct Rate<'a> {
@@ -42,8 +49,8 @@ impl<'a> Rate<'a> {
         self.format.heading(self.name())
     }
 
-    /// Builds the figure that a page leads with.
-    pub(in crate::dashboard::page) fn figure(&self, context: &Context<'_>) -> Figure {
+    /// Builds the figure that a page leads with. `with_denominator` is the share of installations that sent that counter.
+    pub(in crate::dashboard::page) fn figure(&self, context: &Context<'_>, with_denominator: Option<Share>) -> Figure {
         let denominator = self.denominator;
         let last_week = &self.sums.last_week;
         let amount = last_week.rate().map(|rate| self.format.amount(rate));
@@ -78,6 +85,10 @@ impl<'a> Rate<'a> {
         }
         if last_week.lacks_versions {
             figure = figure.with_line("excludes versions that don't send both counters");
+        }
+        if let Some(Share { count, of }) = with_denominator.filter(|share| share.count < share.of) {
+            let name = context.field_name(denominator).title.words;
+            figure = figure.with_line(format!("{name}: reported by {} of {}", context.count(count), context.count(of)));
         }
         figure
     }
@@ -129,6 +140,34 @@ impl<'a> Rate<'a> {
             None => Some(format!("{} overall", self.format.amount(baseline))),
         }
     }
+}
+
+/// Names the newest versions that a field's rate leaves out, or returns `None` if there are none.
+pub(in crate::dashboard::page) fn left_out_footnote(context: &Context<'_>, field: &Field) -> Option<String> {
+    let per = context.counters.measure(field)?.per.as_ref()?;
+    let mut versions = Vec::from_iter(per.left_out.all());
+    if versions.is_empty() {
+        return None;
+    }
+
+    versions.sort_by(|one, other| compare_versions(other, one));
+    let named = versions.iter().take(MAX_NAMED_VERSIONS);
+    let mut names: Vec<_> = named.map(|&version| if version == NO_VERSION { "unknown" } else { version }).collect();
+    let more = format!("{} more", versions.len() - names.len());
+    if versions.len() > names.len() {
+        names.push(&more);
+    }
+    let mut footnote =
+        format!("The rate excludes the versions that never sent one of its counters: {}.", names.join(", "));
+
+    if per.missing == MissingCounter::ZeroIfImplemented && !per.left_out.without_counter.is_empty() {
+        let path = field.reported_path();
+        let zero = if field.kind == Kind::Counts || field.derived_from.is_some() { "{}" } else { "0" };
+        footnote += &format!(
+            " If they have {path} and only omit zeros, add \"default\": {zero} to its catalogue entry to include them."
+        );
+    }
+    Some(footnote)
 }
 
 /// Formats a relative change. Returns `None` if the rate has stayed at 0.

@@ -16,7 +16,8 @@ use crate::values::day::Day;
 /// Builds the headline figures above the chart.
 pub(super) fn figures(context: &Context<'_>, details: &Details<'_>, distribution: &Distribution<'_>) -> Vec<Figure> {
     let field = details.field;
-    let mut figures = Vec::from_iter(Rate::new(context, field).map(|rate| rate.figure(context)));
+    let mut figures =
+        Vec::from_iter(Rate::new(context, field).map(|rate| rate.figure(context, details.with_denominator)));
     figures.extend(total_figure(context, details));
 
     if details.shape.has_users()

@@ -10,7 +10,7 @@ use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::day::{CounterDay, paths};
 use crate::dashboard::query::counters::measure::Measure;
-use crate::dashboard::query::counters::rates::Quotient;
+use crate::dashboard::query::counters::rates::{LeftOut, Quotient};
 use crate::store::sets::columns::{Column, mark};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, union};
@@ -93,12 +93,14 @@ impl ReportDay {
         }
 
         let mut overflows = total.overflows() & &*attributed.senders;
-        if let Some(per) = &per {
+        let mut left_out = LeftOut::default();
+        if let Some(per) = &mut per {
             overflows |= per.overflows() & &*attributed.senders;
+            left_out = LeftOut::read(measure, &mut total, per).await?;
         }
-        let left_out = total.left_out(measure, &attributed.senders).await?;
+
         let with_field = total.ranges().await?.installations(&measure.counter.path).into_owned();
-        let rows = Arc::new(Rows::new(attributed, &measure.counter, with_field, overflows, &left_out));
+        let rows = Arc::new(Rows::new(attributed, &measure.counter, with_field, overflows, &left_out.all));
 
         let column = |sets: &Sets, field: &Field| {
             Arc::new(

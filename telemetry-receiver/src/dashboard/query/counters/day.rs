@@ -11,7 +11,6 @@ use croaring::Bitmap;
 
 use super::labels::LabelSums;
 use super::measure::Measure;
-use super::rollouts;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
@@ -22,7 +21,7 @@ use crate::store::tables::days::counter_sums::StoredSum;
 
 /// Lazily loads and caches a counter's sets for one day.
 pub(in crate::dashboard::query) struct CounterDay<'a> {
-    query: &'a Query<'a>,
+    pub(super) query: &'a Query<'a>,
     pub(super) counter: &'a Field,
     pub(super) day: KnownDay,
     /// All installations that reported on the day.
@@ -86,6 +85,12 @@ impl<'a> CounterDay<'a> {
         self.ranges().await
     }
 
+    /// Loads the senders whose reports lack the counter.
+    pub(super) async fn lacking(&mut self) -> sqlx::Result<Bitmap> {
+        self.ranges().await?;
+        Ok(&*self.reported - &*self.sets.installations(&self.counter.path))
+    }
+
     pub(in crate::dashboard::query) fn overflows(&self) -> &Bitmap {
         &self.overflows
     }
@@ -111,16 +116,6 @@ impl<'a> CounterDay<'a> {
         }
 
         Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
-    }
-
-    /// Returns those of the day's `senders` that a rate leaves out.
-    pub(in crate::dashboard::query) async fn left_out(
-        &self,
-        measure: &Measure,
-        senders: &Bitmap,
-    ) -> sqlx::Result<Bitmap> {
-        let Some(per) = &measure.per else { return Ok(Bitmap::new()) };
-        rollouts::running(self.query, self.day, senders, &per.left_out).await
     }
 
     /// Sums each label over `senders`. Returns `None` unless this counter is the sum of a field's labels.

@@ -8,11 +8,11 @@
 //!
 //! "By version" also compares gauges. They are measured like `crashes`.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::rollouts::Rollouts;
+use super::rollouts::{LeftOutVersions, Rollouts};
 use crate::catalogue::field::Field;
+use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::{KnownDay, KnownDays, week_until};
 use crate::values::day::{Day, WEEK};
@@ -25,15 +25,15 @@ pub(crate) struct Measure {
     /// The days of `counter` and `labels`.
     pub(in crate::dashboard::query) days: UsableDays,
     /// The counter that the field's `per` names.
-    pub(in crate::dashboard::query) per: Option<Denominator>,
+    pub(crate) per: Option<Denominator>,
 }
 
 /// The counter by which a rate is divided, and the reports that can be divided by it.
-pub(in crate::dashboard::query) struct Denominator {
-    pub(in crate::dashboard::query) counter: Field,
+pub(crate) struct Denominator {
+    pub(crate) counter: Field,
     days: UsableDays,
-    /// The versions that have never sent one of the two counters.
-    pub(super) left_out: BTreeSet<String>,
+    pub(crate) missing: MissingCounter,
+    pub(crate) left_out: LeftOutVersions,
 }
 
 /// The days on which a counter can be shown, and those on which it can also be compared.
@@ -91,18 +91,30 @@ impl Measure {
         };
         let counter = sum.unwrap_or(field);
 
+        let reported = catalogue.field(field.reported_path()).unwrap_or(field);
         let mut labels = Vec::new();
-        if let Some(reported) = sum.and_then(|sum| catalogue.field(sum.reported_path())) {
+        if sum.is_some() {
             labels.extend(catalogue.label_counters_of(reported).into_iter().cloned());
         }
 
-        let days = UsableDays::read(query, counter).await?;
+        let mut days = UsableDays::read(query, counter).await?;
         let mut per = None;
         if let Some(denominator) = catalogue.denominator(counter).filter(|_| query.audience.sees_totals()) {
+            let missing = reported.missing_counter();
+            let days_of_denominator = UsableDays::read(query, denominator).await?;
+
+            // A default also applies to the reports that were stored before the first one with the counter.
+            if missing == MissingCounter::Zero
+                && let Some(&first) = query.days_with(&reported.path).await?.first()
+            {
+                days.known.add_before(first, &days_of_denominator.known);
+            }
+
             per = Some(Denominator {
                 counter: denominator.clone(),
-                days: days.divisible_by(&UsableDays::read(query, denominator).await?),
-                left_out: rollouts.versions_without([counter, denominator]),
+                days: days.divisible_by(&days_of_denominator),
+                missing,
+                left_out: rollouts.left_out(counter, denominator, missing),
             });
         }
         Ok(Self { counter: counter.clone(), labels, days, per })

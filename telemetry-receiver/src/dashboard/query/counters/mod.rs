@@ -6,7 +6,7 @@ pub(crate) mod labels;
 pub(crate) mod measure;
 pub(crate) mod outages;
 pub(crate) mod rates;
-mod rollouts;
+pub(crate) mod rollouts;
 pub(crate) mod sparklines;
 mod week;
 

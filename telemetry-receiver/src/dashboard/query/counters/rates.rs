@@ -7,7 +7,10 @@
 //! | 3 | 2.0 | 2 | | yes, with 0 served |
 //! | 4 | 1.0 | | 500 | no, because [1.0 has never sent](super::rollouts) `failed` |
 //!
-//! The rate is 5 / 1,000. An expired day has no rate, because its stored totals include every version.
+//! The rate is 5 / 1,000. With a `default` of 0, installation 4 would be included too. With `sendsZeros`, only
+//! installation 1 would be. [`LeftOut`] applies these rules for the headline, the chart and "By version".
+//!
+//! An expired day has no rate, because its stored totals include every version.
 
 use std::ops::{AddAssign, SubAssign};
 
@@ -15,7 +18,13 @@ use croaring::Bitmap;
 
 use super::day::CounterDay;
 use super::measure::Measure;
+use super::rollouts;
+use crate::catalogue::field::Field;
+use crate::catalogue::rates::MissingCounter;
+use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
+use crate::dashboard::query::segment::Segment;
+use crate::filter::week_of;
 
 /// An outlier of a rate has at least this many times the rate of the others.
 const OUTLIER_FACTOR: f64 = 4.0;
@@ -44,10 +53,16 @@ pub(crate) struct RateSums {
 pub(in crate::dashboard::query) struct RateDay<'d, 'a> {
     events: &'d mut CounterDay<'a>,
     denominator: CounterDay<'a>,
-    /// The senders that are left out for their version.
-    left_out: Bitmap,
-    /// The senders that are left out for any reason.
-    excluded: Bitmap,
+    left_out: LeftOut,
+}
+
+/// The senders of one day whose reports a rate leaves out.
+#[derive(Default)]
+pub(in crate::dashboard::query) struct LeftOut {
+    /// Those that run a version without one of the counters.
+    by_version: Bitmap,
+    /// Those and all others that lack a counter whose zeros are sent.
+    pub(in crate::dashboard::query) all: Bitmap,
 }
 
 /// Returns whether an installation with far more events than the `others` is an outlier of their rate. A large customer
@@ -67,6 +82,24 @@ impl RateSums {
         let mut ordinary = self.all;
         ordinary -= self.outliers;
         ordinary.rate()
+    }
+
+    /// Loads how many of the included installations sent the `denominator` in the last week. `selected` is the last day's
+    /// segment. Returns `None` if that week is unknown.
+    pub(crate) async fn share_with(
+        &self,
+        query: &Query<'_>,
+        denominator: &Field,
+        selected: &Segment,
+    ) -> sqlx::Result<Option<Share>> {
+        let (Some(last), Some(members)) = (query.days.get(query.timeline.last), selected.members()) else {
+            return Ok(None);
+        };
+        let week = query.week(&denominator.path, last).await?;
+
+        let included = &self.installations & &members.installations;
+        let count = week.installations(&week_of(&denominator.path)).and_cardinality(&included);
+        Ok((count > 0).then(|| Share { count, of: included.cardinality() }))
     }
 
     pub(super) fn add(&mut self, other: Self) {
@@ -91,7 +124,6 @@ impl RateSums {
 impl<'d, 'a> RateDay<'d, 'a> {
     /// Opens the denominator of one of a measure's counters. Returns `None` if the counter has no rate on that day.
     pub(in crate::dashboard::query) async fn open(
-        query: &'a Query<'a>,
         measure: &'a Measure,
         events: &'d mut CounterDay<'a>,
     ) -> sqlx::Result<Option<Self>> {
@@ -99,17 +131,16 @@ impl<'d, 'a> RateDay<'d, 'a> {
         if measure.rate_days().known.get(events.day.day()).is_none() {
             return Ok(None);
         }
-        let denominator = CounterDay::open_alone(query, denominator, events.day, &events.reported).await?;
 
-        // An overflow in one counter removes its installation from both sums, so that they cover the same reports.
-        let left_out = events.left_out(measure, &events.reported).await?;
-        let excluded = &left_out | events.overflows() | denominator.overflows();
-        Ok(Some(Self { events, denominator, left_out, excluded }))
+        let mut denominator = CounterDay::open_alone(events.query, denominator, events.day, &events.reported).await?;
+        let left_out = LeftOut::read(measure, events, &mut denominator).await?;
+        Ok(Some(Self { events, denominator, left_out }))
     }
 
     /// Sums both counters over those of the `senders` that the rate includes.
     pub(in crate::dashboard::query) async fn sums(&mut self, senders: &Bitmap) -> sqlx::Result<RateSums> {
-        let installations = senders - &self.excluded;
+        // An overflow in one counter removes its installation from both sums, so that they cover the same reports.
+        let installations = senders - (&self.left_out.all | self.events.overflows() | self.denominator.overflows());
         let events = self.events.sum(&installations).await?;
         let denominator = self.denominator.sum(&installations).await?;
 
@@ -118,8 +149,27 @@ impl<'d, 'a> RateDay<'d, 'a> {
             outliers: Quotient::default(),
             days: 1,
             installations,
-            lacks_versions: senders.intersect(&self.left_out),
+            lacks_versions: senders.intersect(&self.left_out.by_version),
         })
+    }
+}
+
+impl LeftOut {
+    /// Decides whom to leave out on the day of these two counters. Only a rate with `per` leaves anybody out.
+    pub(in crate::dashboard::query) async fn read(
+        measure: &Measure,
+        events: &mut CounterDay<'_>,
+        denominator: &mut CounterDay<'_>,
+    ) -> sqlx::Result<Self> {
+        let Some(per) = &measure.per else { return Ok(Self::default()) };
+        let by_version = rollouts::running(events.query, events.day, &events.reported, &per.left_out.all()).await?;
+
+        // A label has zeros wherever its field was sent, so it is missing only if the whole field is.
+        let mut all = by_version.clone();
+        if per.missing == MissingCounter::Unknown {
+            all |= events.lacking().await? | denominator.lacking().await?;
+        }
+        Ok(Self { by_version, all })
     }
 }
 

@@ -1,21 +1,32 @@
-//! Finds the versions that have never sent a counter, which a rate must leave out.
+//! Finds the versions that have never sent a counter, which a rate may have to leave out.
 //!
 //! Products omit a counter that is 0, so a single report doesn't show whether its sender has the counter at all. If
-//! 2.0 adds `failed` and 1.0 counted as 0 failures, the upgrades to 2.0 would look like a rising rate.
+//! 2.0 adds `failed` and 1.0 counted as 0 failures, the upgrades to 2.0 would look like a rising rate. But if 2.1 never
+//! sends `failed`, it has probably fixed the failures.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
 use crate::catalogue::field::Field;
+use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::totals::versions::{rows, version_path};
 use crate::store::sets::{ALL, OLDEST, REPORTS, Sets, persistent, union};
 use crate::values::day::WEEK;
+use crate::values::version::{compare_ignoring_commit, without_build_metadata};
 
 /// Stands for the reports without a version, which are treated like one more version.
-const NO_VERSION: &str = "";
+pub(crate) const NO_VERSION: &str = "";
+
+/// The versions that a rate leaves out, by their sort keys.
+#[derive(Default)]
+pub(crate) struct LeftOutVersions {
+    /// Those that have sent the denominator, but never the counter.
+    pub(crate) without_counter: BTreeSet<String>,
+    pub(crate) without_denominator: BTreeSet<String>,
+}
 
 /// The versions of the period, and the counters that each has sent. A filter doesn't affect them.
 #[derive(Default)]
@@ -46,10 +57,28 @@ impl Rollouts {
         Ok(rollouts)
     }
 
-    /// Returns the versions that have never sent one of these counters.
-    pub(super) fn versions_without(&self, counters: [&Field; 2]) -> BTreeSet<String> {
-        let senders = counters.into_iter().filter_map(|counter| self.senders.get(counter.reported_path()));
-        senders.flat_map(|senders| self.versions.difference(senders)).cloned().collect()
+    /// Returns the versions that a rate leaves out. `missing` is the rule of its entry.
+    pub(super) fn left_out(&self, counter: &Field, denominator: &Field, missing: MissingCounter) -> LeftOutVersions {
+        let senders_of = |field: &Field| self.senders.get(field.reported_path()).unwrap_or(&self.versions);
+        let senders = senders_of(counter);
+        let without_denominator = &self.versions - senders_of(denominator);
+
+        // A counter can be backported, so only a version that is newer than every sender is sure to have it.
+        let is_ordered = |version: &&String| without_build_metadata(version).is_some();
+        let newest_sender = senders.iter().filter(is_ordered).max_by(|one, other| compare_ignoring_commit(one, other));
+        let is_newer = |version: &String| {
+            is_ordered(&version) && newest_sender.is_none_or(|sender| compare_ignoring_commit(version, sender).is_gt())
+        };
+
+        let mut without_counter = &(&self.versions - senders) - &without_denominator;
+        match missing {
+            MissingCounter::Zero => without_counter.clear(),
+            MissingCounter::Unknown => {}
+            MissingCounter::ZeroIfImplemented => {
+                without_counter.retain(|version| !senders.is_empty() && !is_newer(version));
+            }
+        }
+        LeftOutVersions { without_counter, without_denominator }
     }
 
     async fn add_day(&mut self, query: &Query<'_>, day: KnownDay) -> sqlx::Result<()> {
@@ -75,12 +104,18 @@ impl Rollouts {
     }
 }
 
+impl LeftOutVersions {
+    pub(crate) fn all(&self) -> BTreeSet<&str> {
+        self.without_counter.iter().chain(&self.without_denominator).map(String::as_str).collect()
+    }
+}
+
 /// Returns those of a day's `senders` whose newest or oldest node runs one of these versions.
 pub(super) async fn running(
     query: &Query<'_>,
     day: KnownDay,
     senders: &Bitmap,
-    versions: &BTreeSet<String>,
+    versions: &BTreeSet<&str>,
 ) -> sqlx::Result<Bitmap> {
     let mut running = Bitmap::new();
     if versions.is_empty() {
@@ -90,7 +125,7 @@ pub(super) async fn running(
     let path = version_path(query);
     let sets = query.stored_sets(day, &[path, OLDEST]).await?;
     for (version, installations) in [path, OLDEST].into_iter().flat_map(|path| by_version(&sets, path, senders)) {
-        if versions.contains(&version) {
+        if versions.contains(version.as_str()) {
             running |= installations;
         }
     }

@@ -40,7 +40,6 @@ pub(super) struct Senders {
 
 /// A counter's values over one week, limited to the days on which it was stored.
 pub(super) struct CounterWeek<'a> {
-    query: &'a Query<'a>,
     measure: &'a Measure,
     counter: &'a Field,
     days: Vec<(Arc<Senders>, CounterDay<'a>)>,
@@ -105,7 +104,7 @@ impl<'a> CounterWeek<'a> {
                 ));
             }
         }
-        Ok(Self { query, measure, counter, days })
+        Ok(Self { measure, counter, days })
     }
 
     /// Returns how many days an average covers. A new counter has fewer than seven.
@@ -157,7 +156,7 @@ impl<'a> CounterWeek<'a> {
                 highest |= group.members.on_day(self.counter, day.ranges().await?) & segment(senders);
             }
 
-            let Some(mut rate) = RateDay::open(self.query, self.measure, day).await? else { continue };
+            let Some(mut rate) = RateDay::open(self.measure, day).await? else { continue };
             week.add(rate.sums(segment(senders)).await?);
             for installation in highest.to_vec() {
                 // Without a persistent identifier, the same number stands for another installation on each day.

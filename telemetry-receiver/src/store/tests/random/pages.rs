@@ -15,6 +15,7 @@ use crate::store::tests::support::DELETE_DELTAS;
 use crate::store::tests::visitor::Visitor;
 use crate::values::day::Day;
 use crate::values::fields::ANY;
+use crate::values::version::compare_versions;
 
 /// Pages that read deltas or stored counter sums, either directly or through a filter. The overview comes last,
 /// because it shows the tables that the field pages have cached. `vs=start` bypasses the overview's own cache.
@@ -200,7 +201,7 @@ impl Pages<'_> {
         assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
     }
 
-    /// Checks that the crashes per call leave out the versions that never sent one of the two.
+    /// Checks that the crashes per call leave out the versions that never sent calls, or that predate crashes.
     async fn assert_rate(&self, filter: Filter) {
         let timeline = &self.comparison.timeline;
         let (Some(&first_crash), Some(&first_call)) =
@@ -215,7 +216,9 @@ impl Pages<'_> {
         let searched = || self.with_sets.range(self.last - 96..=self.last);
         let [with_crashes, with_calls] = ["crashes", "calls"]
             .map(|counter| searched().flat_map(|day| timeline.versions_with(counter, *day)).collect::<Names>());
-        let has_both = |version: &&str| with_crashes.contains(*version) && with_calls.contains(*version);
+        let has_fixed = |version: &str| with_crashes.iter().all(|sender| compare_versions(version, sender).is_gt());
+        let has_both =
+            |version: &&str| (with_crashes.contains(*version) || has_fixed(version)) && with_calls.contains(*version);
 
         let mut days = self.last_week(first_crash.max(first_call), filter).await;
         for (day, names) in &mut days {
