@@ -42,6 +42,12 @@ impl Field {
         self.kind == Kind::Counts && self.accumulates && (1..=MAX_LABELS).contains(&self.labels.len())
     }
 
+    /// Returns the counter of a label that the catalogue no longer lists, whose events are still stored.
+    pub(crate) fn counter_of_former_label(&self, label: &str) -> Option<Self> {
+        let is_former = labels(self).all(|listed| listed != label);
+        is_former.then(|| derived_counter(self, counter_of_label(&self.path, label)))
+    }
+
     /// Returns the path of the field that reports contain. It differs from the field's own only for a label counter.
     pub(crate) fn reported_path(&self) -> &str {
         self.derived_from.as_deref().unwrap_or(&self.path)
@@ -67,7 +73,12 @@ pub(super) fn fields(field: &Field) -> Vec<Field> {
         return Vec::new();
     }
 
-    let counter = |path| Field {
+    let paths = labels(field).map(|label| counter_of_label(&field.path, label));
+    paths.chain([sum_of_labels(&field.path)]).map(|path| derived_counter(field, path)).collect()
+}
+
+fn derived_counter(field: &Field, path: String) -> Field {
+    Field {
         path,
         kind: Kind::Count,
         labels: Vec::new(),
@@ -76,9 +87,7 @@ pub(super) fn fields(field: &Field) -> Vec<Field> {
         is_feature: Some(false),
         derived_from: Some(field.path.clone()),
         ..field.clone()
-    };
-    let paths = labels(field).map(|label| counter_of_label(&field.path, label));
-    paths.chain([sum_of_labels(&field.path)]).map(counter).collect()
+    }
 }
 
 /// Returns the listed labels, followed by [`OTHER`].

@@ -1,5 +1,7 @@
 //! Writes a rate as people would: `0.20% of requests`, or `3.4 MiB per upload`.
 
+use std::ops::RangeInclusive;
+
 use super::format::{PERCENTILE_DIGITS, TOTAL_DIGITS, Unit, capitalized};
 use super::names::FieldName;
 use crate::catalogue::Catalogue;
@@ -8,6 +10,9 @@ use crate::values::ranges::singular;
 
 /// Rates per byte would be too small to read, so they are shown per 2^20 bytes.
 const MIB_EXPONENT: i64 = 20;
+
+/// Both counters are stored rounded, so a rate in this range can't be told from 100%.
+const NEARLY_ALL: RangeInclusive<f64> = 0.95..=1.05;
 
 /// The way in which one page writes all values of a rate.
 pub(super) enum RateFormat {
@@ -25,13 +30,13 @@ pub(super) enum RateFormat {
 }
 
 impl RateFormat {
-    /// Chooses a percentage if both counters have the same unit, and the `highest` rate is at most 100%.
+    /// Chooses a percentage if both counters have the same unit, and the `highest` rate is at most about 100%.
     pub(super) fn new(counter: &Field, denominator: &Field, highest: f64, catalogue: &Catalogue) -> Self {
         let unit = Unit::of(counter);
         let mut words = counted_words(denominator, catalogue);
 
         let (each, size) = match Unit::of(denominator) {
-            same if same == unit && highest <= 1.0 => return Self::Percent { of: words.join(" ") },
+            same if same == unit && highest <= *NEARLY_ALL.end() => return Self::Percent { of: words.join(" ") },
             Unit::Bytes { exponent } => ("MiB".to_owned(), 2_f64.powi((MIB_EXPONENT - exponent) as i32)),
             Unit::Other(suffix) if !suffix.is_empty() => (singular(&suffix).trim_start().to_owned(), 1.0),
             _ => {
@@ -47,10 +52,16 @@ impl RateFormat {
     /// Formats a rate below its [heading](Self::heading), such as `0.20%` or `3.4 MiB`.
     pub(super) fn amount(&self, rate: f64) -> String {
         match self {
+            Self::Percent { .. } if self.is_estimate(rate) => format!("≈\u{a0}{:.0}%", 100.0 * rate),
             Self::Percent { .. } => percent(rate),
             Self::Per { unit: unit @ Unit::Bytes { .. }, size, .. } => unit.amount(rate * size, TOTAL_DIGITS),
             Self::Per { unit, size, .. } => unit.amount(rate * size, PERCENTILE_DIGITS),
         }
+    }
+
+    /// Returns whether a rate's [amount](Self::amount) is marked with ≈.
+    pub(super) fn is_estimate(&self, rate: f64) -> bool {
+        matches!(self, Self::Percent { .. }) && NEARLY_ALL.contains(&rate)
     }
 
     /// Returns what follows an [amount](Self::amount), such as `of requests` or `per upload`.
@@ -150,6 +161,15 @@ mod tests {
         assert_eq!(written(3.4, None, "shop.searches", None), "3.4 per search");
         assert_eq!(written(0.25, Some("ms"), "db.sqlQueries", None), "0.25 ms per SQL query");
         assert_eq!(written(3.4, Some("MB"), "uploads.completed", None), "3.4 MiB per upload completed");
+    }
+
+    #[test]
+    fn rate_near_100_percent_is_marked_as_an_estimate() {
+        assert_eq!(written(0.94, None, "probes", None), "94% of probes");
+        assert_eq!(written(0.95, None, "probes", None), "≈\u{a0}95% of probes");
+        assert_eq!(written(1.0, None, "probes", None), "≈\u{a0}100% of probes");
+        assert_eq!(written(1.05, None, "probes", None), "≈\u{a0}105% of probes");
+        assert_eq!(written(1.1, None, "probes", None), "1.1 per probe");
     }
 
     #[test]

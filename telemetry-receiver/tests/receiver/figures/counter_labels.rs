@@ -197,10 +197,51 @@ fn label_that_is_no_longer_listed_keeps_its_events() {
     change_catalogue(&mut receiver, &fields_with(&["fast"]));
 
     let page = receiver.page(PAGE);
-    assert_eq!(page.row(EVENTS, "Remaining labels"), "3.0% | 3.0% | 0% | 90");
-    assert_contains(&page.tooltips()[0], "fast: 2,910 Remaining labels: 90");
+    assert_eq!(page.row(EVENTS, "slow"), "3.0% | 3.0% | 0% | 90");
+    assert_eq!(page.texts(".events a"), ["fast"]);
+    assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
+    assert_eq!(receiver.page("/?shop.arm=true").row("Shop", "slow"), "10 of 10 | 70 | 7.0%");
     let rows = receiver.get("/api/v1/fields/shop.searches.json?table=distribution").json();
     assert_eq!([&rows[1]["value"], &rows[1]["daily_total"]], [&json!("slow"), &json!(90)]);
+}
+
+#[test]
+fn label_that_is_no_longer_listed_keeps_its_events_on_expired_days() {
+    let mut receiver = with_lines(&fields(), &[], slower_on_arm(50));
+    expire(&mut receiver, 20);
+
+    change_catalogue(&mut receiver, &fields_with(&["fast"]));
+
+    let tooltips = receiver.page(PAGE).tooltips();
+    assert_eq!(tooltips.iter().filter(|tooltip| tooltip.ends_with("fast: 2,910 slow: 90")).count(), 43);
+}
+
+#[test]
+fn label_that_was_never_listed_keeps_its_events() {
+    let mut receiver = with_lines(&fields_with(&[]), &[], slower_on_arm(50));
+    change_catalogue(&mut receiver, &fields_with(&["fast"]));
+    expire(&mut receiver, 20);
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.row(EVENTS, "Remaining labels"), "3.0% | 3.0% | 0% | 90");
+    assert_eq!(page.tooltips().iter().filter(|tooltip| tooltip.ends_with("Remaining labels: 90")).count(), 43);
+    assert_eq!(receiver.page("/").row("Shop", "slow"), "30 100% | 90 | –");
+}
+
+#[test]
+fn label_that_is_listed_twice_is_counted_once() {
+    let page = with_lines(&fields_with(&["fast", "slow", " slow"]), &[], slower_on_arm(15)).page(PAGE);
+
+    assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 0% | 2,910", "slow | 3.0% | 3.0% | 0% | 90"]);
+    assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
+}
+
+#[test]
+fn shares_add_up_although_stored_values_are_rounded() {
+    let receiver = with_lines(&fields(), &[], shop_lines(1..=1, 1..=2, |_, _| ("1.0.0", searches(1_426, 14))));
+
+    assert_eq!(receiver.page(PAGE).rows(EVENTS), ["fast | 99% | 1,430", "slow | 0.97% | 14"]);
+    assert_eq!(receiver.page("/fields/shop.searches%5Bfast%5D").number("Share of events"), "≈ 100%");
 }
 
 #[test]
@@ -244,6 +285,16 @@ fn overflow_of_one_label_is_excluded_from_the_total_of_all() {
 
     assert_eq!(page.number("Daily total"), "3M");
     assert_contains(&page.text(), "exclude integer overflows, which occurred on 1 day");
+}
+
+#[test]
+fn overflow_of_one_label_is_excluded_from_an_expired_day() {
+    let mut receiver = with_lines(&fields(), &[], with_overflow(50, 45));
+    expire(&mut receiver, 20);
+
+    let page = receiver.page(PAGE);
+    assert_contains(&page.figure("Daily total"), "≈ 0% since");
+    assert!(page.tooltips().iter().all(|tooltip| !tooltip.contains("Remaining labels")));
 }
 
 #[test]

@@ -16,17 +16,20 @@ pub(in crate::dashboard::page) struct LabelEvents<'a> {
 }
 
 impl<'a> LabelEvents<'a> {
-    /// Returns `None` if the page shows no events for the field, or if the row has a label that isn't listed.
+    /// Returns `None` if the page shows no events for the field, or if the row has a label that was never listed.
     pub(in crate::dashboard::page) fn new(context: &Context<'a>, field: &Field, row: &RowFilter) -> Option<Self> {
         let sums = context.counters.labels(field)?;
-        let counters = row.exact_values().map(|label| context.query.catalogue.label_counter(&field.path, label));
+        let measure = context.counters.measure(field)?;
+        let counters = row.exact_values().map(|label| measure.label(label));
         Some(Self { counters: counters.collect::<Option<_>>()?, sums })
     }
 
-    /// Links the row's name to its label's page, unless it has several labels.
+    /// Links the row's name to its label's page, unless it has several labels, or one that is no longer listed.
     pub(in crate::dashboard::page) fn link(&self, context: &Context<'_>, name: &str) -> Text {
         match self.counters[..] {
-            [counter] => context.field_link(counter, name),
+            [counter] if context.query.catalogue.label_counters.contains_key(&counter.path) => {
+                context.field_link(counter, name)
+            }
             _ => name.into(),
         }
     }

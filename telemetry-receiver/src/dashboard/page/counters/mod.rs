@@ -112,7 +112,10 @@ pub(super) fn label_counter_table<'a>(
     table.columns.extend([DAILY_TOTAL, "Event share"].map(Column::named));
     for (row, label) in table.rows.iter_mut().zip(labels) {
         let Some(events) = LabelEvents::new(context, field, label) else {
-            row.cells.extend([Cell::UnknownNumber, Cell::UnknownNumber]);
+            // Only the stored counts have the events of a label that was never listed.
+            let stored = context.counters.label_total(field, label);
+            row.cells
+                .extend([stored.map_or(Cell::UnknownNumber, |total| amount_cell(field, total)), Cell::UnknownNumber]);
             continue;
         };
         row.name.title = events.link(context, &row.name.title.words);

@@ -117,6 +117,13 @@ impl<'a> Rate<'a> {
         is_noticeable.then(|| format!("{} without outliers", self.format.amount(ordinary)))
     }
 
+    /// Explains the ≈ of a rate near 100%, if the page leads with one.
+    pub(in crate::dashboard::page) fn estimate_footnote(&self) -> Option<String> {
+        let footnote = "≈ marks a rate near 100%. Values are stored with a precision of about 1%, so a small remainder \
+            is lost unless it has a counter of its own.";
+        self.format.is_estimate(self.sums.last_week.rate()?).then(|| footnote.to_owned())
+    }
+
     /// Builds the chart of the daily rate.
     pub(in crate::dashboard::page) fn chart(&self, context: &Context<'_>, trend: &[TrendDay]) -> Chart {
         let (unit, factor) = self.format.chart_unit();

@@ -39,6 +39,11 @@ impl LabelSums {
                 }
             }
         }
+
+        let all = ExpiredTotals::of_labels(query, &measure.counter, &measure.labels).await?;
+        for (day, sums) in &mut by_day {
+            sums.all = all.on(*day).unwrap_or_default();
+        }
         Ok(by_day)
     }
 
@@ -62,8 +67,11 @@ impl LabelSums {
     }
 
     /// Returns the fraction that some events are of all, or `None` if there are none.
+    ///
+    /// The labels and their sum are rounded separately, so only the labels' own total makes the shares add up to 100%.
     pub(crate) fn share(&self, events: f64) -> Option<f64> {
-        (self.all > 0.0).then(|| events / self.all)
+        let all = self.by_path.values().sum::<f64>() + self.unlisted();
+        (all > 0.0).then(|| events / all)
     }
 
     pub(super) fn add(&mut self, other: Self) {

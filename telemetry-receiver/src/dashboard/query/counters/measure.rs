@@ -20,7 +20,8 @@ use crate::values::day::{Day, WEEK};
 pub(crate) struct Measure {
     /// The field itself, or the sum of its labels.
     pub(crate) counter: Field,
-    /// The counters of the field's labels. Empty if it has none, or if the audience may not see them.
+    /// The counters of the field's labels, including those that are no longer listed. Empty if the field has none, or if
+    /// the audience may not see them.
     pub(crate) labels: Vec<Field>,
     /// The days of `counter` and `labels`.
     pub(in crate::dashboard::query) days: UsableDays,
@@ -65,6 +66,10 @@ impl Measure {
         if field.counted_label().is_some() { field } else { &self.counter }
     }
 
+    pub(crate) fn label(&self, label: &str) -> Option<&Field> {
+        self.labels.iter().find(|counter| counter.counted_label() == Some(label))
+    }
+
     /// Returns whether one of this measure's counters has the events of all labels together.
     pub(crate) fn is_sum_of_labels(&self, counter: &Field) -> bool {
         !self.labels.is_empty() && counter.path == self.counter.path
@@ -95,6 +100,8 @@ impl Measure {
         let mut labels = Vec::new();
         if sum.is_some() {
             labels.extend(catalogue.label_counters_of(reported).into_iter().cloned());
+            let ever_listed = query.deltas.listed_labels(&reported.path);
+            labels.extend(ever_listed.filter_map(|label| reported.counter_of_former_label(label)));
         }
 
         let mut days = UsableDays::read(query, counter).await?;

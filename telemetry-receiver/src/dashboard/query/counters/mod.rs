@@ -176,7 +176,11 @@ impl WeekFigures {
         }
         let Some(total) = week.total(selected).await? else { return Ok(None) };
 
-        let expired = ExpiredTotals::of_counter(query, counter).await?;
+        let expired = if measure.is_sum_of_labels(counter) {
+            ExpiredTotals::of_labels(query, counter, &measure.labels).await?
+        } else {
+            ExpiredTotals::of_counter(query, counter).await?
+        };
         let mut figures = Self { total, rate: None, labels: None, expired };
         if measure.denominator(counter).is_some() {
             let sums = week.rate_sums(|senders| &senders.selected, &figures.total.outliers).await?;

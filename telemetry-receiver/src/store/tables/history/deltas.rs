@@ -105,6 +105,11 @@ impl DeltaReader {
         snapshot.stored_overflows(day, paths).await.map(Some)
     }
 
+    /// Iterates over the labels that any catalogue has listed for a field.
+    pub(crate) fn listed_labels(&self, path: &str) -> impl Iterator<Item = &str> {
+        self.rules.labels.get(path).into_iter().flatten().map(String::as_str)
+    }
+
     /// Returns whether a counter's stored sum for a day is valid.
     pub(crate) fn has_sum(&self, day: Day, path: &str) -> bool {
         self.has_deltas(day) && !self.mismatched.contains(path)

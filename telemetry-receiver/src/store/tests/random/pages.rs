@@ -251,7 +251,14 @@ impl Pages<'_> {
         }
 
         let expected = sum(counter) as f64 / sum(denominator) as f64;
-        let number: f64 = shown.split(['%', ' ']).next().unwrap().trim_start_matches('>').parse().unwrap();
+        let number: f64 = shown
+            .trim_start_matches(['≈', ' '])
+            .split(['%', ' '])
+            .next()
+            .unwrap()
+            .trim_start_matches('>')
+            .parse()
+            .unwrap();
         let rate = if shown.ends_with('%') { number / 100.0 } else { number };
         assert!((rate - expected).abs() <= 0.05 * expected, "{counter}?{query}: {shown}, not {expected}");
     }
