@@ -4,6 +4,7 @@ mod counter_labels;
 mod counters;
 mod field_values;
 mod gauges;
+mod groups;
 mod highlights;
 mod lifetime_totals;
 mod patch_versions;

@@ -30,6 +30,7 @@
 //! If 80% of the upgrades were compared during an outage, then so is 80% of the control group.
 //!
 //! Both groups leave out [`outliers`], and [`highlight`] decides whether their difference is the version's effect.
+//! [`groups`] then searches for the installations that it hurt most.
 //!
 //! # Gauges
 //!
@@ -51,6 +52,7 @@ mod attribution;
 mod cache;
 mod census;
 mod control;
+mod groups;
 mod highlight;
 mod outliers;
 mod pairing;
@@ -66,6 +68,8 @@ use croaring::Bitmap;
 use self::attribution::Reader;
 pub(crate) use self::cache::{ByVersionCache, Source, Tables};
 use self::census::Census;
+pub(crate) use self::groups::Group;
+use self::groups::scores::Score;
 pub(crate) use self::highlight::HIGHLIGHT_FACTOR;
 use self::pairing::{PairedDays, Pairing, select};
 use self::reports::ReportDay;
@@ -129,6 +133,12 @@ pub(crate) struct Version {
     /// The share of reporting days with a value above 0.
     pub(crate) days_with_any: Share,
     pub(crate) installations: u64,
+    /// The installations that the version hurt most. Filtered tables have no groups.
+    pub(crate) group: Option<Box<Group>>,
+    /// Identifies the row in other tables. Unlike `name`, it doesn't depend on the filter.
+    sort_key: String,
+    /// The scores of those that upgraded, until the search for a group has used them.
+    scores: Vec<Score>,
 }
 
 /// The averages per installation per day, or the rates, for the earlier and the later of paired reports.
@@ -147,6 +157,12 @@ impl ByVersion {
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
     /// distort the result.
     async fn read(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
+        let mut tables = Self::read_without_groups(query, measure, counters).await?;
+        groups::add(query, measure, counters, &mut tables).await?;
+        Ok(tables)
+    }
+
+    async fn read_without_groups(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
         let mut tables = Vec::new();
         if is_distorted_by_filter(query, measure) {
             return Ok(tables);
@@ -208,7 +224,7 @@ async fn add_up<'c>(
 ) -> sqlx::Result<(Census, Vec<Tally<'c>>)> {
     let mut reader = Reader::new(query, attribution);
     let mut census = Census::default();
-    let mut tallies: Vec<_> = counters.iter().map(|counter| Tally::new(measure, counter)).collect();
+    let mut tallies: Vec<_> = counters.iter().map(|counter| Tally::new(query, measure, counter)).collect();
     let mut recent = BTreeMap::<Day, ReportDay>::new();
 
     for &known in &sample.days {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::census::{Census, VersionSenders};
 use super::control::ControlGroup;
+use super::groups::scores::{Scored, Upgraders};
 use super::highlight::{Differences, Moves, is_highlighted};
 use super::outliers::Outliers;
 use super::pairing::{PairedDays, RowsByVersion};
@@ -13,6 +14,7 @@ use super::reports::{Report, Reports};
 use super::{MIN_INSTALLATIONS, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Share;
+use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::values::day::WEEK;
@@ -21,6 +23,8 @@ use crate::values::day::WEEK;
 pub(super) struct Tally<'a> {
     field: &'a Field,
     is_rate: bool,
+    /// The installations whose upgrades are scored, or `None` if the table gets no groups.
+    scored: Option<Scored>,
     /// The rows, keyed by their version's sort key.
     rows: BTreeMap<String, VersionTally>,
     /// A gauge's moves between upgrades, over the whole period. They stand in for a row's missing control group.
@@ -45,14 +49,25 @@ struct VersionTally {
     upgraded: PairSums,
     /// The per-pair differences of `upgraded`, for the significance test.
     differences: Differences,
+    /// The same pairs for each installation, for the search for a group.
+    upgraders: Upgraders,
     /// The control group's pairs.
     stayed: PairSums,
     moves: Moves,
 }
 
 impl<'a> Tally<'a> {
-    pub(super) fn new(measure: &Measure, field: &'a Field) -> Self {
-        Self { field, is_rate: measure.denominator(field).is_some(), rows: BTreeMap::new(), moves: Moves::default() }
+    pub(super) fn new(query: &Query<'_>, measure: &Measure, field: &'a Field) -> Self {
+        let has_groups = !query.url.is_filtered() && field.can_be_highlighted();
+        let scored = has_groups.then(|| Scored::in_fleet_of(query.timeline.installations(query.timeline.last)));
+
+        Self {
+            field,
+            scored,
+            is_rate: measure.denominator(field).is_some(),
+            rows: BTreeMap::new(),
+            moves: Moves::default(),
+        }
     }
 
     pub(super) fn add_day(&mut self, day: &TalliedDay<'_>) {
@@ -72,7 +87,7 @@ impl<'a> Tally<'a> {
                 for pair in day.upgrades(index, earlier) {
                     if !earlier_outliers.contains(&pair.before) && !later_outliers.contains(&pair.after) {
                         upgrades += 1;
-                        row.add_upgrade(&pair);
+                        row.add_upgrade(&pair, self.scored);
                     }
                 }
 
@@ -121,6 +136,9 @@ impl<'a> Tally<'a> {
             rate_without_outliers: row.ordinary.quotient(),
             days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
             installations,
+            group: None,
+            sort_key: sort_key.to_owned(),
+            scores: row.upgraders.scores(),
         })
     }
 }
@@ -172,8 +190,11 @@ impl VersionTally {
         highest
     }
 
-    fn add_upgrade(&mut self, pair: &Pair) {
+    fn add_upgrade(&mut self, pair: &Pair, scored: Option<Scored>) {
         self.upgraded.add(pair);
         self.differences.add(pair);
+        if scored.is_some_and(|scored| scored.includes(pair.after.installation)) {
+            self.upgraders.add(pair);
+        }
     }
 }

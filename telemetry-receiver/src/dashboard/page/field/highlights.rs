@@ -1,0 +1,54 @@
+//! Turns the rows of "By version" into the overview's highlights, such as "+275% after upgrading to 3.2.0".
+
+use super::by_version::{link, of_group, upgrade_text};
+use crate::catalogue::field::Field;
+use crate::dashboard::page::Highlight;
+use crate::dashboard::page::context::Context;
+use crate::dashboard::query::by_version::{Averages, ByVersion, Group, Tables, Version};
+
+/// How many of a field's newest highlights the overview shows.
+const NEWEST_HIGHLIGHTS: usize = 2;
+
+/// Returns a field's newest highlights.
+///
+/// The largest is included even if it is older, because later versions inherit its regression until that is fixed.
+pub(in crate::dashboard::page) fn of_field(context: &Context<'_>, field: &Field, tables: &Tables) -> Vec<Highlight> {
+    let Some(table) = tables.of(field) else { return Vec::new() };
+    let mut shown: Vec<_> =
+        table.versions.iter().filter_map(|version| highlight(context, field, table, version)).collect();
+
+    let older = shown.split_off(shown.len().min(NEWEST_HIGHLIGHTS));
+    if let Some(largest) = older.into_iter().max_by(|one, other| one.factor.total_cmp(&other.factor))
+        && shown.iter().all(|newer| newer.factor < largest.factor)
+    {
+        shown.push(largest);
+    }
+    shown
+}
+
+/// Returns the highlight of a version or of its group, if either has one.
+fn highlight(context: &Context<'_>, field: &Field, _table: &ByVersion, version: &Version) -> Option<Highlight> {
+    // If the others got worse too, naming only the group would make them look unharmed.
+    let hurts_all =
+        |group: &Group| version.is_highlighted && group.others.as_ref().is_some_and(|others| others.is_highlighted);
+    let group = version.group.as_deref().filter(|group| !hurts_all(group));
+
+    let row = group.map_or(version, |group| &group.members);
+    if !row.is_highlighted {
+        return None;
+    }
+
+    let mut cause = format!("after upgrading to {}", context.value_name(&version.filter));
+    if let Some(group) = group {
+        cause += &format!(" {}", of_group(context, group));
+    }
+
+    Some(Highlight {
+        field: context.field_name(field),
+        derived_from: field.derived_from.clone(),
+        version: version.name.clone(),
+        factor: row.upgrade.and_then(Averages::factor).unwrap_or_default(),
+        change: upgrade_text(row),
+        cause: link(context, field, &cause, group),
+    })
+}
