@@ -112,7 +112,7 @@ fn more_traffic_highlights_no_label() {
     let receiver = with_lines(&fields(), &[], upgrade(&searches(45, 5), &searches(90, 10)));
 
     let page = receiver.page("/");
-    assert_eq!(page.texts(".highlights a"), ["+100% Shop › Searches after upgrading to 2.0.0"]);
+    assert_eq!(page.texts(".highlights a"), ["+100% Shop › Searches after upgrading to 2.0.0 50 → 100 a day"]);
     assert_eq!(page.texts(".remark .high"), ["+100% after upgrading to 2.0.0"]);
 }
 
@@ -121,8 +121,43 @@ fn overview_leads_with_one_highlight_of_a_field_and_lists_all() {
     let receiver = with_lines(&fields(), &[], upgrade(&searches(45, 5), &searches(60, 40)));
 
     let page = receiver.page("/");
-    assert_eq!(page.texts(".highlights a"), ["+300% Shop › Searches (slow) after upgrading to 2.0.0"]);
+    assert_eq!(
+        page.texts(".highlights a"),
+        ["+300% Shop › Searches (slow) after upgrading to 2.0.0 10% → 40% of searches"]
+    );
     assert_eq!(page.texts(".remark .high"), ["+300% after upgrading to 2.0.0", "+100% after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn faster_release_does_not_displace_a_slower_one() {
+    let lines = shop_lines(1..=24, 1..=16, |number, days_ago| match (days_ago, number) {
+        (8.., _) => ("1.0.0", searches(50, 50)),
+        (_, ..=12) => ("2.0.0", searches(10, 90)),
+        _ => ("3.0.0", searches(90, 10)),
+    });
+
+    let page = with_lines(&fields(), &[], lines).page("/");
+    assert_eq!(page.texts(".highlights b"), ["Shop › Searches (fast)", "Shop › Searches (slow)"]);
+}
+
+#[test]
+fn renamed_label_is_not_highlighted() {
+    let renamed = json!({ "searches": { "fast": 60, "sluggish": 40 } });
+    let mut receiver =
+        with_lines(&fields_with(&["fast", "slow", "sluggish"]), &[], upgrade(&searches(60, 40), &renamed));
+    assert_eq!(receiver.page("/").texts(".high"), [""; 0]);
+
+    change_catalogue(&mut receiver, &fields_with(&["fast", "sluggish"]));
+    assert_eq!(receiver.page("/").texts(".high"), [""; 0]);
+    assert_eq!(receiver.page("/fields/shop.searches%5Bsluggish%5D?_nodes=1").texts(".high"), [""; 0]);
+}
+
+#[test]
+fn new_label_is_highlighted_if_it_replaces_only_a_rare_one() {
+    let after = json!({ "searches": { "fast": 60, "stuck": 40 } });
+    let receiver = with_lines(&fields_with(&["fast", "slow", "stuck"]), &[], upgrade(&searches(90, 10), &after));
+
+    assert_eq!(receiver.page("/").texts(".highlights b"), ["Shop › Searches (stuck)"]);
 }
 
 #[test]

@@ -65,6 +65,7 @@ fn overview_names_the_group_and_links_to_a_page_with_the_same_figure() {
     let overview = receiver.page("/?period=30d");
     let [highlight] = &overview.texts(".highlights a")[..] else { panic!("expected one highlight") };
     assert_contains(highlight, "+400% Shop › Failures after upgrading to 2.0.0 on Shop › Arch: arm");
+    assert_contains(highlight, "1.0% → 5.0% of orders");
 
     let url = overview.attributes(".highlights a", "href")[0];
     assert_eq!(url, "fields/shop.failures?period=30d&shop.arch=arm#by-version");

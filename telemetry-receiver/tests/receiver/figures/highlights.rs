@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
+use crate::fixtures::fleets::upgrade;
 use crate::fixtures::{shop_line, shop_lines, with_lines};
 use crate::support::{TestReceiver, assert_contains, time, uuid};
 
@@ -43,7 +44,7 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
     let receiver = with_lines(&fields(), &[], lines(1..=12));
     let page = receiver.page("/?period=30d");
 
-    assert_contains(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0");
+    assert_contains(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0 1 → 3 a day");
     assert_eq!(page.texts(HIGHLIGHT).len(), 1);
     assert_eq!(page.attributes(".highlights a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
     assert_eq!(page.attributes(".remark a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
@@ -78,11 +79,24 @@ fn the_overview_leads_with_three_highlights_by_version_and_then_by_size() {
     let page = with_lines(&fields(), &[], lines).page("/");
 
     let expected = [
-        "+200% Shop › Sales after upgrading to 2.10.0",
-        "+100% Shop › Crashes after upgrading to 2.10.0",
-        "+400% Shop › Crashes after upgrading to 2.9.0",
+        "+200% Shop › Sales after upgrading to 2.10.0 1 → 3 a day",
+        "+100% Shop › Crashes after upgrading to 2.10.0 1 → 2 a day",
+        "+400% Shop › Crashes after upgrading to 2.9.0 1 → 5 a day",
     ];
     assert_eq!(page.texts(".highlights a"), expected);
+}
+
+#[test]
+fn traffic_and_rises_from_0_follow_a_versions_other_highlights() {
+    let counter = |name: &str| json!({ "path": format!("shop.{name}"), "type": "count", "accumulates": true });
+    let mut fields = ["orders", "refunds", "coupons", "crashes"].map(counter);
+    fields[1]["per"] = json!("shop.orders");
+
+    let before = json!({ "orders": 10, "refunds": 1, "coupons": 0, "crashes": 1 });
+    let after = json!({ "orders": 90, "refunds": 9, "coupons": 5, "crashes": 2 });
+    let page = with_lines(&json!(fields), &[], upgrade(&before, &after)).page("/");
+
+    assert_eq!(page.texts(".highlights b"), ["Shop › Crashes", "Shop › Coupons", "Shop › Orders"]);
 }
 
 #[test]

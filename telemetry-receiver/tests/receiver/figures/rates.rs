@@ -31,7 +31,10 @@ fn more_traffic_at_the_same_rate_is_not_highlighted() {
     let receiver = with_lines(&fields(), &[], upgrade(&shop(1, 50), &shop(2, 100)));
 
     assert_eq!(receiver.page(PAGE).row("By version", "2.0.0"), "0% | 0% | 2.0% | 100% | 20");
-    assert_eq!(receiver.page("/").texts(".highlights a"), ["+100% Shop › Orders after upgrading to 2.0.0"]);
+    assert_eq!(
+        receiver.page("/").texts(".highlights a"),
+        ["+100% Shop › Orders after upgrading to 2.0.0 50 → 100 a day"]
+    );
 }
 
 #[test]
@@ -41,7 +44,10 @@ fn higher_rate_is_highlighted_although_the_counter_is_unchanged() {
     let page = receiver.page(PAGE);
     assert_eq!(page.row("By version", "2.0.0"), "+200% | 0% | 7.5% | 100% | 20");
     assert_eq!(page.row("By version", "1.0.0"), "– | – | 2.5% | 100% | 30");
-    assert_eq!(receiver.page("/").texts(".highlights a"), ["+200% Shop › Failures after upgrading to 2.0.0"]);
+    assert_eq!(
+        receiver.page("/").texts(".highlights a"),
+        ["+200% Shop › Failures after upgrading to 2.0.0 2.5% → 7.5% of orders"]
+    );
 }
 
 /// Builds 22 days of 120 shops, 100 of which upgraded to 2.0.0 eight days ago.

@@ -2,9 +2,11 @@
 
 use super::by_version::{link, of_group, upgrade_text};
 use crate::catalogue::field::Field;
+use crate::dashboard::format::{PERCENTILE_DIGITS, Unit};
 use crate::dashboard::page::Highlight;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::query::by_version::{Averages, ByVersion, Group, Tables, Version};
+use crate::dashboard::rate_format::RateFormat;
 
 /// How many of a field's newest highlights the overview shows.
 const NEWEST_HIGHLIGHTS: usize = 2;
@@ -27,16 +29,14 @@ pub(in crate::dashboard::page) fn of_field(context: &Context<'_>, field: &Field,
 }
 
 /// Returns the highlight of a version or of its group, if either has one.
-fn highlight(context: &Context<'_>, field: &Field, _table: &ByVersion, version: &Version) -> Option<Highlight> {
+fn highlight(context: &Context<'_>, field: &Field, table: &ByVersion, version: &Version) -> Option<Highlight> {
     // If the others got worse too, naming only the group would make them look unharmed.
     let hurts_all =
         |group: &Group| version.is_highlighted && group.others.as_ref().is_some_and(|others| others.is_highlighted);
     let group = version.group.as_deref().filter(|group| !hurts_all(group));
 
     let row = group.map_or(version, |group| &group.members);
-    if !row.is_highlighted {
-        return None;
-    }
+    let upgrade = row.upgrade.filter(|_| row.is_highlighted)?;
 
     let mut cause = format!("after upgrading to {}", context.value_name(&version.filter));
     if let Some(group) = group {
@@ -47,8 +47,32 @@ fn highlight(context: &Context<'_>, field: &Field, _table: &ByVersion, version: 
         field: context.field_name(field),
         derived_from: field.derived_from.clone(),
         version: version.name.clone(),
-        factor: row.upgrade.and_then(Averages::factor).unwrap_or_default(),
+        factor: upgrade.factor().unwrap_or_default(),
+        is_secondary: upgrade.before == 0.0 || is_traffic(context, field, table),
+        figures: upgrade.has_figures.then(|| figures(context, field, table, upgrade)),
         change: upgrade_text(row),
         cause: link(context, field, &cause, group),
     })
+}
+
+/// Returns whether a counter says how much the product is used: it is another's denominator, or the sum of its labels.
+fn is_traffic(context: &Context<'_>, field: &Field, table: &ByVersion) -> bool {
+    let catalogue = context.query.catalogue;
+    let divides = |rate: &Field| catalogue.denominator(rate).is_some_and(|denominator| denominator.path == field.path);
+
+    table.denominator.is_none() && (field.derived_from.is_some() || catalogue.fields().iter().any(divides))
+}
+
+/// Formats the two figures that a highlight's factor divides, such as `2.0% → 6.0% of backups`.
+fn figures(context: &Context<'_>, field: &Field, table: &ByVersion, upgrade: Averages) -> String {
+    let figures = [upgrade.before, upgrade.after];
+
+    if let Some(denominator) = &table.denominator {
+        let format = RateFormat::new(field, denominator, upgrade.after, context.query.catalogue);
+        let [before, after] = figures.map(|rate| format.amount(rate));
+        return format!("{before} → {after} {}", format.relation());
+    }
+
+    let [before, after] = figures.map(|average| Unit::of(field).amount(average, PERCENTILE_DIGITS));
+    format!("{before} → {after}{}", if field.is_counter() { " a day" } else { "" })
 }

@@ -57,6 +57,7 @@ mod highlight;
 mod outliers;
 mod pairing;
 mod pairs;
+mod renames;
 mod reports;
 mod sample;
 mod tally;
@@ -99,6 +100,8 @@ pub(crate) struct ByVersion {
     pub(crate) attribution: Attribution,
     /// Whether a counter's average is per day. It is per reporting day if reports are rare, or have no identifier.
     pub(crate) is_per_day: bool,
+    /// The counter by which a rate is divided.
+    pub(crate) denominator: Option<Field>,
     /// The table's rows, newest version first.
     pub(crate) versions: Vec<Version>,
     /// The days on which an [overflow](crate::store::sets::integer_overflows) is left out.
@@ -146,12 +149,19 @@ pub(crate) struct Version {
 pub(crate) struct Averages {
     pub(crate) before: f64,
     pub(crate) after: f64,
+    /// `false` for a rate none of whose pairs has a denominator in both reports. Only its factor has a meaning then.
+    pub(crate) has_figures: bool,
 }
 
 impl ByVersion {
     /// Returns whether the overview shows highlights. They require an unfiltered page, and two reports a week apart.
     pub(crate) fn has_highlights(query: &Query<'_>) -> bool {
         !query.url.is_filtered() && query.timeline.last - query.timeline.first >= WEEK
+    }
+
+    /// Returns this table's row for a version from another table.
+    pub(crate) fn row_like(&self, other: &Version) -> Option<&Version> {
+        self.versions.iter().find(|version| version.sort_key == other.sort_key)
     }
 
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
@@ -163,6 +173,13 @@ impl ByVersion {
     }
 
     async fn read_without_groups(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
+        let mut tables = Self::compare(query, measure, counters).await?;
+        renames::remove_highlights(query, measure, counters, &mut tables).await?;
+        Ok(tables)
+    }
+
+    /// Computes each counter's table by itself.
+    async fn compare(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
         let mut tables = Vec::new();
         if is_distorted_by_filter(query, measure) {
             return Ok(tables);
@@ -177,14 +194,15 @@ impl ByVersion {
                 (census, tallies) = add_up(query, measure, counters, &sample, attribution).await?;
             }
 
-            for tally in tallies {
+            for (counter, tally) in counters.iter().zip(tallies) {
                 let mut versions = tally.versions(&census, version_path(query));
                 versions.sort_by(|one, other| compare_versions(&other.name, &one.name));
 
                 let Sample { since, weekdays, .. } = sample;
                 let is_per_day = census.are_days_known();
                 let overflow_days = census.overflow_days.clone();
-                tables.push(Self { since, weekdays, attribution, is_per_day, versions, overflow_days });
+                let denominator = measure.denominator(counter).cloned();
+                tables.push(Self { since, weekdays, attribution, is_per_day, denominator, versions, overflow_days });
             }
         }
         Ok(tables)

@@ -105,7 +105,7 @@ impl PairSums {
 
         // If no pair of a rate has a denominator in both reports, its scaled events still have a factor.
         let [before, after] = [self.before, self.after].map(|sums| sums.quotient().unwrap_or(sums.value));
-        Some(Averages { before, after })
+        Some(Averages { before, after, has_figures: self.before.quotient().is_some() })
     }
 }
 

@@ -1,0 +1,52 @@
+//! Tells a new label from a renamed one.
+//!
+//! A release that renames `xls` to `excel`, or splits `0 to 49` in two, makes labels rise from 0 without any change in
+//! usage. It also stops sending the old label, which a regression doesn't.
+
+use super::{Averages, ByVersion, Version};
+use crate::catalogue::field::Field;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::counters::measure::Measure;
+
+/// The labels that a version no longer sends must have had at least this fraction of the new label's events.
+const MIN_REPLACED_FRACTION: f64 = 0.5;
+
+/// Removes the highlights of renamed labels from the `tables` of these `counters` of a measure.
+pub(super) async fn remove_highlights(
+    query: &Query<'_>,
+    measure: &Measure,
+    counters: &[&Field],
+    tables: &mut [ByVersion],
+) -> sqlx::Result<()> {
+    let is_label = |index: &usize| counters[*index].counted_label().is_some();
+    let labels: Vec<_> = (0..tables.len()).filter(is_label).collect();
+    if !labels.iter().flat_map(|index| &tables[*index].versions).any(is_highlighted_from_0) {
+        return Ok(());
+    }
+
+    let is_missing = |label: &&Field| counters.iter().all(|counter| counter.path != label.path);
+    let missing: Vec<_> = measure.labels.iter().filter(is_missing).collect();
+    let other_tables = ByVersion::compare(query, measure, &missing).await?;
+
+    for &index in &labels {
+        for row in 0..tables[index].versions.len() {
+            let all_labels = labels.iter().map(|index| &tables[*index]).chain(&other_tables);
+            if is_renamed(&tables[index].versions[row], all_labels) {
+                tables[index].versions[row].is_highlighted = false;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn is_highlighted_from_0(version: &Version) -> bool {
+    version.is_highlighted && matches!(version.upgrade, Some(Averages { before: 0.0, .. }))
+}
+
+fn is_renamed<'t>(version: &Version, all_labels: impl Iterator<Item = &'t ByVersion>) -> bool {
+    let Some(new) = version.upgrade.filter(|_| is_highlighted_from_0(version)) else { return false };
+
+    let upgrades = all_labels.filter_map(|table| table.row_like(version)?.upgrade);
+    let replaced: f64 = upgrades.filter(|label| label.after == 0.0).map(|label| label.before).sum();
+    replaced >= MIN_REPLACED_FRACTION * new.after
+}
