@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::format::{PERCENTILE_DIGITS, TOTAL_DIGITS, Unit, capitalized};
+use super::format::{PERCENTILE_DIGITS, TOTAL_DIGITS, Unit, capitalized, significant};
 use super::names::FieldName;
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::Field;
@@ -98,10 +98,19 @@ pub(super) fn percent(fraction: f64) -> String {
         return ">99%".to_owned();
     }
 
-    // Round first, because 9.97% has one decimal place less than 9.9%.
-    let percent: f64 = format!("{:.1e}", 100.0 * fraction).parse().unwrap_or_default();
-    let decimals = (1.0 - percent.abs().log10().floor()).max(0.0) as usize;
-    format!("{:.decimals$}%", 100.0 * fraction)
+    format!("{}%", with_two_digits(100.0 * fraction))
+}
+
+/// Formats the ratio of two rates, such as `2.6×` or `0.33×`.
+pub(super) fn factor(ratio: f64) -> String {
+    if ratio == 0.0 { "0×".to_owned() } else { format!("{}×", with_two_digits(ratio)) }
+}
+
+/// Formats a number other than 0 with at least two significant digits, keeping a final zero.
+fn with_two_digits(number: f64) -> String {
+    // Round first, because 9.97 has one decimal place less than 9.9.
+    let decimals = (1.0 - significant(number, 2).abs().log10().floor()).max(0.0) as usize;
+    format!("{number:.decimals$}")
 }
 
 /// Returns the words for what a counter counts. A title such as "Served" needs its section: `requests served`.

@@ -18,8 +18,14 @@ pub(super) const PERIODS: [Period; 4] = [
 pub(super) const DEFAULT_PERIOD: Period = PERIODS[1];
 
 /// The tables of a field's page, from top to bottom.
-pub(super) const FIELD_TABLES: [FieldTable; 4] =
-    [FieldTable::BY_VERSION, FieldTable::DISTRIBUTION, FieldTable::RETENTION, FieldTable::BY_RELEASE];
+pub(super) const FIELD_TABLES: [FieldTable; 6] = [
+    FieldTable::EVENTS,
+    FieldTable::SHARES,
+    FieldTable::BY_VERSION,
+    FieldTable::DISTRIBUTION,
+    FieldTable::RETENTION,
+    FieldTable::BY_RELEASE,
+];
 
 /// Tracking parameters that other sites add to links. Unlike `utm_*`, they are ignored only if no field has that name.
 const TRACKING: [&str; 5] = ["fbclid", "gclid", "mc_cid", "mc_eid", "ref"];
@@ -50,6 +56,8 @@ pub(super) struct FieldTable {
 }
 
 impl FieldTable {
+    pub(super) const EVENTS: Self = Self { parameter: "events", title: "Events by label" };
+    pub(super) const SHARES: Self = Self { parameter: "shares", title: "Share of events by version" };
     pub(super) const BY_VERSION: Self = Self { parameter: "by-version", title: "By version" };
     pub(super) const DISTRIBUTION: Self = Self { parameter: "distribution", title: "Distribution" };
     pub(super) const RETENTION: Self = Self { parameter: "retention", title: "Retention" };
@@ -67,7 +75,7 @@ impl FieldTable {
 
         let mut table = None;
         for (_, value) in parameters.extract_if(.., |(name, value)| name == TABLE && !is_filter(value)) {
-            let expected = "Invalid table: expected by-version, distribution, retention or by-release";
+            let expected = "Invalid table: expected events, shares, by-version, distribution, retention or by-release";
             table = Some(find(&value).ok_or(expected)?);
         }
         Ok(table)

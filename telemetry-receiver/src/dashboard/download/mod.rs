@@ -140,19 +140,19 @@ async fn workbook(
     sheet: Sheet,
     field: Option<&Field>,
 ) -> Result<Vec<u8>, PageError> {
-    let mut chart = None;
+    let mut charts = Vec::new();
     let mut page = None;
     if let Some(field) = field {
-        chart = ChartSheet::read(query, field).await?;
+        charts = ChartSheet::read(query, field).await?;
 
         // The selected installations may have stopped sending the field, which leaves tables, but nothing to draw.
-        if chart.is_some() || Comparison::read(query, &[]).await?.selected.size() > 0 {
+        if !charts.is_empty() || Comparison::read(query, &[]).await?.selected.size() > 0 {
             page = Some(FieldPage::read(query, cache, field).await?);
         }
     }
     let page_tables = page.as_ref().map(FieldPage::sheets).unwrap_or_default();
 
-    excel::workbook(sheet, chart.as_ref(), &page_tables).map_err(|cause| {
+    excel::workbook(sheet, &charts, &page_tables).map_err(|cause| {
         PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Can't create the Excel file: {cause}"))
     })
 }

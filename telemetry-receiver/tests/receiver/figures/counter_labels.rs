@@ -13,6 +13,7 @@ use crate::support::{TestReceiver, assert_contains, query_file};
 const PAGE: &str = "/fields/shop.searches";
 const PAGE_OF_SLOW: &str = "/fields/shop.searches%5Bslow%5D";
 const EVENTS: &str = "Events by label";
+const SHARES: &str = "Share of events by version";
 
 fn fields_with(labels: &[&str]) -> Value {
     json!([
@@ -51,9 +52,9 @@ fn page_shows_the_total_and_the_share_of_each_label() {
     let page = with_lines(&fields(), &[], slower_on_arm(15)).page(PAGE);
 
     assert_eq!(page.figure("Daily total"), "3,000 | 0% since 14 Dec | average of the last 7 days");
-    assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 0% | 2,910", "slow | 3.0% | 3.0% | 0% | 90"]);
+    assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 1.0× | 2,910", "slow | 3.0% | 3.0% | 1.0× | 90"]);
     assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
-    assert_eq!(page.row("By version", "1.0.0"), "– | – | 100 | 100% | 30");
+    assert_eq!(page.row("Number of events by version", "1.0.0"), "– | – | 100 | 100% | 30");
     assert_contains(&page.texts("#by-version").concat(), "the events of all labels together");
     assert_contains(&page.row("Distribution", "slow"), "30 100%");
 }
@@ -62,7 +63,7 @@ fn page_shows_the_total_and_the_share_of_each_label() {
 fn filtered_shares_stand_beside_those_of_all_installations() {
     let receiver = with_lines(&fields(), &[], slower_on_arm(15));
 
-    assert_eq!(receiver.page(&format!("{PAGE}?shop.arm=true")).row(EVENTS, "slow"), "3.0% | 7.0% | +133% | 70");
+    assert_eq!(receiver.page(&format!("{PAGE}?shop.arm=true")).row(EVENTS, "slow"), "3.0% | 7.0% | 2.3× | 70");
     assert_eq!(receiver.page("/?shop.arm=true").row("Shop", "slow"), "10 of 10 | 70 | 7.0%");
 
     let rows = receiver.get("/api/v1/fields/shop.searches.json?table=distribution&shop.arm=true").json();
@@ -73,11 +74,76 @@ fn filtered_shares_stand_beside_those_of_all_installations() {
 }
 
 #[test]
+fn shares_by_version_come_first_and_mark_a_slower_release() {
+    let page = with_lines(&fields(), &[], upgrade(&searches(90, 10), &searches(70, 30))).page(PAGE);
+
+    assert_eq!(page.rows(SHARES), ["2.0.0 | 70% | 30%", "1.0.0 | 90% | 10%"]);
+    assert_eq!(page.texts(".by-label .high"), ["30%"]);
+    assert_eq!(
+        page.texts("article h2")[1..],
+        [
+            EVENTS,
+            SHARES,
+            "Number of events by version",
+            "Distribution: installations with any",
+            "By release: installations with any"
+        ]
+    );
+}
+
+#[test]
+fn both_tables_of_events_can_be_downloaded() {
+    let receiver = with_lines(&fields(), &[], slower_on_arm(15));
+    let csv = |table| receiver.get(&format!("/api/v1/fields/shop.searches.csv?table={table}&shop.arm=true")).body;
+
+    assert_eq!(
+        Vec::from_iter(csv("shares").lines()),
+        ["version,value,events_percent", r#""1.0.0","fast",93"#, r#""1.0.0","slow",7"#]
+    );
+    assert_eq!(
+        Vec::from_iter(csv("events").lines()),
+        ["value,daily_total,events_percent,baseline_percent", r#""fast",930,93,97"#, r#""slow",70,7,3"#]
+    );
+}
+
+#[test]
+fn shares_by_version_have_columns_for_the_twelve_largest_labels() {
+    let labels: Vec<_> = (1..=14).map(|number| format!("l{number}")).collect();
+    let section = json!({ "searches": Value::from_iter(labels.iter().cloned().zip(1..)) });
+    let fields = fields_with(&labels.iter().map(String::as_str).collect::<Vec<_>>());
+
+    let page = with_lines(&fields, &[], upgrade(&section, &section)).page(PAGE);
+    assert_eq!(page.texts(".by-label thead th"), labels[2..]);
+}
+
+#[test]
+fn listed_labels_keep_their_order() {
+    let order = ["250ms", "1s", "10s"];
+    let lines = shop_lines(1..=30, 1..=15, |number, _| {
+        ("1.0.0", json!({ "searches": { "250ms": u8::from(number == 1), "1s": 5, "10s": 5 } }))
+    });
+    let receiver = with_lines(&fields_with(&order), &[], lines);
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.texts(".events tbody th"), order);
+    assert_contains(&page.tooltips()[0], "250ms: 1 1s: 150 10s: 150");
+    assert_eq!(receiver.page("/").texts(".stacks .numbers th a")[..3], order);
+}
+
+#[test]
+fn page_of_a_label_links_back_to_its_field() {
+    let links = with_lines(&fields(), &[], slower_on_arm(15)).page(&format!("{PAGE_OF_SLOW}?shop.arm=true")).links();
+
+    let link = links.iter().find(|link| link.text == "All labels of Shop › Searches").unwrap();
+    assert_eq!(link.url, format!("{PAGE}?shop.arm=true"));
+}
+
+#[test]
 fn totals_exclude_test_systems() {
     let mut lines = slower_on_arm(15);
     lines.push(shop_line(31, 3, "1.0.0", searches(0, 700)));
 
-    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).row(EVENTS, "slow"), "3.0% | 3.0% | 0% | 90");
+    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).row(EVENTS, "slow"), "3.0% | 3.0% | 1.0× | 90");
 }
 
 #[test]
@@ -103,7 +169,7 @@ fn labels_that_share_a_name_are_added_up_without_a_link() {
     fields[0]["names"] = json!({ "fast": "Any speed", "slow": "Any speed" });
     let page = with_lines(&fields, &[], slower_on_arm(15)).page(PAGE);
 
-    assert_eq!(page.rows(EVENTS), ["Any speed | 100% | 100% | 0% | 3,000"]);
+    assert_eq!(page.rows(EVENTS), ["Any speed | 100% | 100% | 1.0× | 3,000"]);
     assert_eq!(page.texts(".events a"), [""; 0]);
 }
 
@@ -187,7 +253,7 @@ fn per_replaces_the_sum_as_the_denominator() {
 
     assert_eq!(receiver.page(PAGE_OF_SLOW).number("Rate"), "5.0%");
     assert_eq!(receiver.page(PAGE).number("Rate"), "20%");
-    assert_eq!(receiver.page(PAGE).row(EVENTS, "slow"), "25% | 25% | 0% | 150");
+    assert_eq!(receiver.page(PAGE).row(EVENTS, "slow"), "25% | 25% | 1.0× | 150");
 }
 
 #[test]
@@ -218,10 +284,10 @@ fn list_that_is_added_later_gives_stored_days_their_counters() {
     let mut receiver = with_lines(&fields_with(&[]), &[], slower_on_arm(15));
 
     change_catalogue(&mut receiver, &fields_with(&["fast"]));
-    assert_eq!(receiver.page(PAGE).row(EVENTS, "fast"), "97% | 97% | 0% | 2,910");
+    assert_eq!(receiver.page(PAGE).row(EVENTS, "fast"), "97% | 97% | 1.0× | 2,910");
 
     change_catalogue(&mut receiver, &fields());
-    assert_eq!(receiver.page(PAGE).row(EVENTS, "slow"), "3.0% | 3.0% | 0% | 90");
+    assert_eq!(receiver.page(PAGE).row(EVENTS, "slow"), "3.0% | 3.0% | 1.0× | 90");
     receiver.verify(450);
 }
 
@@ -232,7 +298,7 @@ fn label_that_is_no_longer_listed_keeps_its_events() {
     change_catalogue(&mut receiver, &fields_with(&["fast"]));
 
     let page = receiver.page(PAGE);
-    assert_eq!(page.row(EVENTS, "slow"), "3.0% | 3.0% | 0% | 90");
+    assert_eq!(page.row(EVENTS, "slow"), "3.0% | 3.0% | 1.0× | 90");
     assert_eq!(page.texts(".events a"), ["fast"]);
     assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
     assert_eq!(receiver.page("/?shop.arm=true").row("Shop", "slow"), "10 of 10 | 70 | 7.0%");
@@ -258,7 +324,7 @@ fn label_that_was_never_listed_keeps_its_events() {
     expire(&mut receiver, 20);
 
     let page = receiver.page(PAGE);
-    assert_eq!(page.row(EVENTS, "Remaining labels"), "3.0% | 3.0% | 0% | 90");
+    assert_eq!(page.row(EVENTS, "Remaining labels"), "3.0% | 3.0% | 1.0× | 90");
     assert_eq!(page.tooltips().iter().filter(|tooltip| tooltip.ends_with("Remaining labels: 90")).count(), 43);
     assert_eq!(receiver.page("/").row("Shop", "slow"), "30 100% | 90 | –");
 }
@@ -267,7 +333,7 @@ fn label_that_was_never_listed_keeps_its_events() {
 fn label_that_is_listed_twice_is_counted_once() {
     let page = with_lines(&fields_with(&["fast", "slow", " slow"]), &[], slower_on_arm(15)).page(PAGE);
 
-    assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 0% | 2,910", "slow | 3.0% | 3.0% | 0% | 90"]);
+    assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 1.0× | 2,910", "slow | 3.0% | 3.0% | 1.0× | 90"]);
     assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
 }
 
@@ -362,7 +428,7 @@ fn days_that_expired_without_counters_are_unknown_rather_than_zero() {
 
     let page = receiver.page(PAGE_OF_SLOW);
     assert!(page.tooltips().iter().all(|tooltip| !tooltip.contains("total") || tooltip.ends_with(": 90")));
-    assert_eq!(page.figure("Share of events"), "3.0% | 0% since 14 Dec | of searches in the last 7 days");
+    assert_eq!(page.figure("Share of events"), "3.0% | from 3.0% on 14 Dec | of searches in the last 7 days");
 }
 
 #[test]

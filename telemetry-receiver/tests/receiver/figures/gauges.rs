@@ -159,7 +159,9 @@ fn version_table_is_hidden_when_the_filter_selects_by_the_gauge() {
     let receiver = with_users_gauge(&[], doubled_by_an_upgrade);
 
     for filter in ["shop.users=17..", "_largest=true"] {
-        assert_eq!(receiver.page(&format!("{USERS}?{filter}")).texts("#by-version"), [""; 0], "{filter}");
+        let expected =
+            "By version Versions can't be compared, because the filter selects by the values that would be compared.";
+        assert_eq!(receiver.page(&format!("{USERS}?{filter}")).texts("#by-version"), [expected], "{filter}");
     }
 }
 

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::fixtures::catalogues::change_catalogue;
 use crate::fixtures::fleets::upgrade;
 use crate::fixtures::{expire, shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, assert_contains, uuid};
+use crate::support::{TestReceiver, assert_contains, sheets, uuid};
 
 const PAGE: &str = "/fields/shop.failures";
 
@@ -97,7 +97,7 @@ fn crash_loop_is_an_outlier_and_both_rates_are_shown() {
     assert_contains(&page.figure("Rate"), "2.0% without outliers");
     assert_eq!(page.row("By version", "2.0.0 2.0% without outliers"), "0% | 0% | 32% | 100% | 100");
     assert_eq!(newest_version(&receiver)["rate_without_outliers"], 0.02);
-    assert_contains(&receiver.page("/").row("Counters", "Failures"), "2.0% without outliers");
+    assert_contains(&receiver.page("/").row("Rates", "Shop › Failures"), "2.0% without outliers");
 }
 
 #[test]
@@ -124,9 +124,9 @@ fn page_and_overview_show_the_rate_of_the_last_seven_days() {
     let receiver = tripled_rate(&[]);
 
     let page = receiver.page(PAGE);
-    assert_eq!(page.figure("Rate"), "4.5% | +80% since 7 Dec | of orders in the last 7 days");
+    assert_eq!(page.figure("Rate"), "4.5% | from 2.5% on 7 Dec | of orders in the last 7 days");
     assert_contains(&page.tooltips()[0], "Rate: 2.5%");
-    assert_eq!(receiver.page("/").texts(".remark .rate"), ["4.5% of orders (+80%)"]);
+    assert_eq!(receiver.page("/").texts(".rates tbody td")[1..6], ["4.5% of orders", "2.5%", "1.8×", "30 100%", "90"]);
 }
 
 #[test]
@@ -136,6 +136,15 @@ fn download_of_versions_has_the_rate_as_a_quotient() {
     let newest = &response.json()[0];
     assert_eq!(newest["rate"], 0.075);
     assert_eq!(newest["average"], 3);
+}
+
+#[test]
+fn excel_file_has_the_chart_of_the_rate() {
+    let sheets = sheets(&tripled_rate(&[]).get("/api/v1/fields/shop.failures.xlsx").bytes);
+
+    let rate = &sheets[2];
+    assert!(rate.contains(&vec!["day".to_owned(), "Rate".to_owned()]), "{rate:?}");
+    assert_eq!(rate.last().unwrap()[1], "4.5");
 }
 
 #[test]
@@ -156,6 +165,30 @@ fn filter_on_the_denominator_hides_the_versions() {
     let receiver = tripled_rate(&[]);
 
     assert_eq!(receiver.page(&format!("{PAGE}?shop.orders=1..")).rows("By version"), [""; 0]);
+}
+
+#[test]
+fn page_says_why_a_filter_hides_the_versions() {
+    let lines =
+        shop_lines(1..=30, 1..=22, |number, _| ("1.0.0", json!({ "arm": number <= 9, "orders": 9, "failures": 1 })));
+    let receiver = with_lines(&fields(), &[], lines);
+
+    for (filter, reason) in [
+        ("shop.orders=1..", "because the filter selects by the values that would be compared."),
+        ("_week=_reports:1..", "because the filter selects by a week's events"),
+        ("_gone=false", "because the filter shows installations on one day only."),
+        ("shop.arm=true", "No version has 10 installations that match the filter"),
+    ] {
+        assert_contains(&receiver.page(&format!("{PAGE}?{filter}")).texts("#by-version .empty").concat(), reason);
+    }
+}
+
+#[test]
+fn line_on_the_overview_is_the_rate_and_not_the_traffic() {
+    let overview = with_lines(&fields(), &[], upgrade(&shop(1, 50), &shop(2, 100))).page("/");
+
+    assert_contains(&overview.attributes(".rates .sparkline", "title").concat(), "Highest daily rate: 2.0%");
+    assert_eq!(overview.texts(".rates .change"), ["1.0×"]);
 }
 
 #[test]
@@ -336,7 +369,7 @@ fn expired_days_have_a_total_but_no_rate() {
     let days_with = |name| page.tooltips().iter().filter(|tooltip| tooltip.contains(name)).count();
     assert_eq!(days_with("Daily total: 30"), 43);
     assert_eq!(days_with("Rate: 2%"), 27);
-    assert_eq!(page.figure("Rate"), "2.0% | 0% since 7 Dec | of orders in the last 7 days");
+    assert_eq!(page.figure("Rate"), "2.0% | from 2.0% on 7 Dec | of orders in the last 7 days");
 }
 
 #[test]
@@ -354,5 +387,5 @@ fn public_dashboard_shows_no_rate() {
     let receiver = tripled_rate(&["--public"]);
 
     assert!(!receiver.page(PAGE).text().contains("Rate"));
-    assert_eq!(receiver.page("/").texts(".rate"), [""; 0]);
+    assert_eq!(receiver.page("/").texts(".rates"), [""; 0]);
 }

@@ -84,8 +84,9 @@ fn version_table_is_hidden_under_filters_that_would_bias_it() {
     let receiver = with_a_bad_version(&[]);
 
     for filter in ["shop.crashes=0", "_week=shop.crashes:0", "_gone=false"] {
-        let text = receiver.page(&format!("{CRASHES}?{filter}")).text();
-        assert!(!text.contains("By version") && !text.contains("By release"), "{filter}: {text}");
+        let page = receiver.page(&format!("{CRASHES}?{filter}"));
+        assert_eq!(page.rows("By version"), [""; 0], "{filter}");
+        assert!(!page.text().contains("By release"), "{filter}");
     }
 }
 

@@ -122,8 +122,7 @@ pub(super) fn label_counter_table<'a>(
         row.cells.extend([events.total_cell(field), percent_cell(events.share())]);
     }
 
-    let rate = Rate::new(context, field).and_then(|rate| rate.note());
-    let name = Name { note: rate.map(|rate| format!("{} {}", rate.amount, rate.words)), ..Name::new("All labels") };
+    let name = Name { note: Rate::new(context, field).and_then(|rate| rate.summary()), ..Name::new("All labels") };
     let empty = || Cell::Number(Text::default());
     table.total = Some(Row::new(name, vec![empty(), amount_cell(field, total.amount), empty()]));
     Some(table)

@@ -1,17 +1,17 @@
-//! The figure, the chart and the overview's note of a counter that is divided by another.
+//! The figure, the chart and the remarks of a counter that is divided by another.
 
 use super::in_the_last;
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::audience::Share;
-use crate::dashboard::format::{DASH, change, short_day};
+use crate::dashboard::format::{DASH, short_day};
 use crate::dashboard::page::context::Context;
-use crate::dashboard::page::{Chart, ChartKind, Colour, Figure, Point, RateNote, Series};
+use crate::dashboard::page::{Cell, Chart, ChartKind, Colour, Figure, Point, Series};
 use crate::dashboard::query::counters::Compared;
 use crate::dashboard::query::counters::rates::RateSums;
 use crate::dashboard::query::counters::rollouts::NO_VERSION;
 use crate::dashboard::query::trend::TrendDay;
-use crate::dashboard::rate_format::RateFormat;
+use crate::dashboard::rate_format::{RateFormat, factor};
 use crate::values::version::compare_versions;
 
 /// Stands for a change that has no percentage.
@@ -28,7 +28,7 @@ const MAX_NAMED_VERSIONS: usize = 3;
 /// A field's rate on one page.
 pub(in crate::dashboard::page) struct Rate<'a> {
     denominator: &'a Field,
-    sums: &'a Compared<RateSums>,
+    pub(in crate::dashboard::page) sums: &'a Compared<RateSums>,
     pub(in crate::dashboard::page) format: RateFormat,
 }
 
@@ -75,11 +75,7 @@ impl<'a> Rate<'a> {
             }
         };
 
-        figure.beside = match (self.compared(), self.sums.baseline_day) {
-            (Some(change), Some(day)) => format!("{change} since {}", short_day(day)),
-            (Some(overall), None) => format!("vs. {overall}"),
-            (None, _) => String::new(),
-        };
+        figure.beside = self.compared().unwrap_or_default();
         if let Some(line) = self.without_outliers(last_week.rate(), last_week.rate_without_outliers()) {
             figure = figure.with_line(line);
         }
@@ -93,17 +89,14 @@ impl<'a> Rate<'a> {
         figure
     }
 
-    /// Builds the overview's note, such as `0.60% of requests (+200%)`. Returns `None` if the denominator is 0.
-    pub(in crate::dashboard::page) fn note(&self) -> Option<RateNote> {
+    /// Describes the rate in one line, such as `0.60% of requests, from 0.20% on 16 Oct`. Returns `None` if the
+    /// denominator is 0.
+    pub(in crate::dashboard::page) fn summary(&self) -> Option<String> {
         let last_week = &self.sums.last_week;
-        let amount = self.format.amount(last_week.rate()?);
-        let compared = self.compared().map(|compared| format!(" ({compared})")).unwrap_or_default();
+        let rate = format!("{} {}", self.format.amount(last_week.rate()?), self.format.relation());
+        let ordinary = self.without_outliers(last_week.rate(), last_week.rate_without_outliers());
 
-        let mut words = format!("{}{compared}", self.format.relation());
-        if let Some(other) = self.without_outliers(last_week.rate(), last_week.rate_without_outliers()) {
-            words += &format!(", {other}");
-        }
-        Some(RateNote { amount, words })
+        Some([Some(rate), self.compared(), ordinary].into_iter().flatten().collect::<Vec<_>>().join(", "))
     }
 
     /// Returns a remark such as `2.0% without outliers`, unless the two rates are about the same.
@@ -137,15 +130,16 @@ impl<'a> Rate<'a> {
         if self.denominator.derived_from.is_some() { SHARE_OF_EVENTS } else { "Rate" }
     }
 
-    /// Formats the change since the earlier week, or the rate of all installations.
+    /// Formats the rate of the earlier week, or that of all installations. A change in percent would be mistaken for
+    /// percentage points, or for another share of the denominator.
     fn compared(&self) -> Option<String> {
-        let now = self.sums.last_week.rate()?;
-        let baseline = self.sums.baseline.as_ref()?.rate()?;
+        self.sums.last_week.rate()?;
+        let baseline = self.format.amount(self.sums.baseline.as_ref()?.rate()?);
 
-        match self.sums.baseline_day {
-            Some(_) => change_of_rate(baseline, now),
-            None => Some(format!("{} overall", self.format.amount(baseline))),
-        }
+        Some(match self.sums.baseline_day {
+            Some(day) => format!("from {baseline} on {}", short_day(day)),
+            None => format!("vs. {baseline} overall"),
+        })
     }
 }
 
@@ -177,7 +171,12 @@ pub(in crate::dashboard::page) fn left_out_footnote(context: &Context<'_>, field
     Some(footnote)
 }
 
-/// Formats a relative change. Returns `None` if the rate has stayed at 0.
-pub(in crate::dashboard::page) fn change_of_rate(before: f64, now: f64) -> Option<String> {
-    if before == 0.0 && now > 0.0 { Some(FROM_ZERO.to_owned()) } else { change(before, now) }
+/// Builds the cell for the factor between two rates, such as `2.6×`. It is a dash if the rate has stayed at 0.
+pub(in crate::dashboard::page) fn factor_cell(before: Option<f64>, now: Option<f64>) -> Cell {
+    let text = match before.zip(now) {
+        Some((before, now)) if before > 0.0 => factor(now / before),
+        Some((0.0, now)) if now > 0.0 => FROM_ZERO.to_owned(),
+        _ => return Cell::UnknownNumber,
+    };
+    Cell::Change { text, is_high: false }
 }

@@ -5,16 +5,18 @@ use crate::catalogue::field::Field;
 use crate::dashboard::format::{Unit, long_day, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::label_events::{LabelEvents, percent_cell};
-use crate::dashboard::page::counters::rates::{SHARE_OF_EVENTS, change_of_rate};
+use crate::dashboard::page::counters::rates::{SHARE_OF_EVENTS, factor_cell};
 use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last};
+use crate::dashboard::page::sheet_row::SheetRow;
 use crate::dashboard::page::{
-    Card, Cell, Chart, ChartKind, Colour, Column, Name, Point, Row, Series, Table, TableKind, largest,
+    Card, Cell, Chart, ChartKind, Colour, Column, Name, Point, Priority, Row, Series, Table, TableKind, largest,
 };
+use crate::dashboard::query::counters::Compared;
 use crate::dashboard::query::counters::labels::LabelSums;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::trend::TrendDay;
 
-const REMAINING: &str = "Remaining labels";
+pub(super) const REMAINING: &str = "Remaining labels";
 
 /// Chooses the rows that get their own band: those with the most events on these days.
 pub(super) fn bands(context: &Context<'_>, field: &Field, rows: &[RowFilter], trend: &[TrendDay]) -> Vec<RowFilter> {
@@ -68,33 +70,64 @@ pub(super) fn card(context: &Context<'_>, field: &Field, values: &[ValueRow]) ->
     }
     columns.push(Column::named(DAILY_TOTAL));
 
-    let cells = |baseline: Option<f64>, share: Option<f64>, total: Cell| {
+    let labels = label_rows(context, field, values, weeks);
+    let row = |label: &LabelRow| {
+        let LabelRow { baseline, share, .. } = *label;
         let mark = baseline.filter(|share| *share > 0.0).map(|share| 100.0 * share);
+
         let mut cells = vec![Cell::Bar { length: share.map(|share| 100.0 * share), mark }];
         if has_baseline {
-            let change = baseline.zip(share).and_then(|(before, now)| change_of_rate(before, now));
-            let change = change.map_or(Cell::UnknownNumber, |text| Cell::Change { text, is_high: false });
-            cells.extend([percent_cell(baseline), percent_cell(share), change]);
+            cells.extend([percent_cell(baseline), percent_cell(share), factor_cell(baseline, share)]);
         } else {
             cells.push(percent_cell(share));
         }
-        cells.push(total);
-        cells
+        cells.push(label.daily_total.map_or(Cell::UnknownNumber, |total| amount_cell(field, total)));
+        Row { priority: label.priority, ..Row::new(label.name.clone(), cells) }
+    };
+    let sheet_row = |label: &LabelRow| {
+        SheetRow::new(context, "value", &label.name.title.words)
+            .amount("daily_total", label.daily_total)
+            .amount("events_percent", label.share.map(|share| 100.0 * share))
+            .amount("baseline_percent", label.baseline.map(|share| 100.0 * share))
     };
 
+    let table = Table::new(TableKind::Events, columns, labels.iter().map(row).collect());
+    Some(Card::with_table("Events by label", note, table)?.with_sheet(labels.iter().map(sheet_row).collect()))
+}
+
+/// The figures of one row of the card.
+struct LabelRow {
+    name: Name,
+    priority: Priority,
+    daily_total: Option<f64>,
+    share: Option<f64>,
+    baseline: Option<f64>,
+}
+
+/// Returns a row for each label that has a counter, and one for the remaining events if there are any.
+fn label_rows(context: &Context<'_>, field: &Field, values: &[ValueRow], weeks: &Compared<LabelSums>) -> Vec<LabelRow> {
     let row = |value: &ValueRow| {
         let events = LabelEvents::new(context, field, &value.filter)?;
-        let cells = cells(events.baseline_share(), events.share(), events.total_cell(field));
-        let name = Name { colour: value.colour, ..Name::new(events.link(context, &value.name)) };
-        Some(Row { priority: value.priority, ..Row::new(name, cells) })
+        Some(LabelRow {
+            name: Name { colour: value.colour, ..Name::new(events.link(context, &value.name)) },
+            priority: value.priority,
+            daily_total: events.daily_total(),
+            share: events.share(),
+            baseline: events.baseline_share(),
+        })
     };
     let mut rows: Vec<_> = values.iter().filter_map(row).collect();
 
-    if let Some(total) = weeks.last_week.per_day(weeks.last_week.unlisted()).filter(|total| *total > 0.0) {
+    let Compared { last_week, baseline, .. } = weeks;
+    if last_week.unlisted() > 0.0 {
         let share = |sums: &LabelSums| sums.share(sums.unlisted());
-        let cells = cells(weeks.baseline.as_ref().and_then(share), share(&weeks.last_week), amount_cell(field, total));
-        rows.push(Row::new(Name::new(REMAINING), cells));
+        rows.push(LabelRow {
+            name: Name::new(REMAINING),
+            priority: Priority::Normal,
+            daily_total: last_week.per_day(last_week.unlisted()),
+            share: share(last_week),
+            baseline: baseline.as_ref().and_then(share),
+        });
     }
-
-    Card::with_table("Events by label", note, Table::new(TableKind::Events, columns, rows))
+    rows
 }

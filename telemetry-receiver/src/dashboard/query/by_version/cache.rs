@@ -72,23 +72,25 @@ impl ByVersionCache {
         }
 
         let source = Source::read(query).await?;
-        let computed = |field: &&Field| match self.entry(&source, query.url.period, field)? {
+        let cached = |field: &&Field| match self.entry(&source, query.url.period, field)? {
             Entry::Computed(table) => Some(table),
             Entry::Failed(_) => None,
         };
-        if let Some(tables) = fields.iter().map(computed).collect::<Option<Vec<_>>>() {
-            return Ok(tables.into_iter().flatten().collect());
-        }
+        let cached: Vec<_> = fields.iter().map(cached).collect();
 
-        let result = compute(query, measure, fields).await;
-        for (index, field) in fields.iter().enumerate() {
+        let missing = fields.iter().zip(&cached).filter(|(_, table)| table.is_none());
+        let missing: Vec<_> = missing.map(|(field, _)| *field).collect();
+        let result = compute(query, measure, &missing).await;
+        for (index, field) in missing.iter().enumerate() {
             let entry = match &result {
                 Ok(tables) => Entry::Computed(tables.get(index).cloned()),
                 Err(_) => Entry::Failed(Instant::now()),
             };
             self.insert(&source, query, field, entry);
         }
-        result
+
+        let mut computed = result?.into_iter();
+        Ok(cached.into_iter().filter_map(|table| table.unwrap_or_else(|| computed.next())).collect())
     }
 
     /// Computes and caches the tables of one field, or of its label counters.

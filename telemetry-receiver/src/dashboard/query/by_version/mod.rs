@@ -117,6 +117,17 @@ pub(crate) enum Attribution {
     Named,
 }
 
+/// The reason why a filter would distort a table.
+#[derive(Clone, Copy)]
+pub(crate) enum Distortion {
+    /// It selects by the field or its denominator, which would favour the days with crashes, say.
+    OwnValues,
+    /// It selects by any counter's week, which has the same effect.
+    RecentEvents,
+    /// It is `_gone`, whose page covers only one day.
+    OneDay,
+}
+
 /// A table row: one version, or all of its development builds.
 pub(crate) struct Version {
     pub(crate) filter: RowFilter,
@@ -135,6 +146,8 @@ pub(crate) struct Version {
     pub(crate) rate_without_outliers: Option<f64>,
     /// The share of reporting days with a value above 0.
     pub(crate) days_with_any: Share,
+    /// The sum of all reports.
+    pub(crate) total: f64,
     pub(crate) installations: u64,
     /// The installations that the version hurt most. Filtered tables have no groups.
     pub(crate) group: Option<Box<Group>>,
@@ -181,7 +194,7 @@ impl ByVersion {
     /// Computes each counter's table by itself.
     async fn compare(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
         let mut tables = Vec::new();
-        if is_distorted_by_filter(query, measure) {
+        if Distortion::find(query, measure).is_some() {
             return Ok(tables);
         }
         let Some(sample) = Sample::choose(query, measure) else { return Ok(tables) };
@@ -216,19 +229,28 @@ impl Averages {
     }
 }
 
-/// Filtering on the values would bias the sample, say towards days with crashes, and `_gone` covers only one day.
-fn is_distorted_by_filter(query: &Query<'_>, measure: &Measure) -> bool {
-    let selection = &query.url.selection;
-    let is_filtered_by = |counted: &Field| {
-        let paths = selection.conditions().iter().flat_map(Condition::fields);
-        let mut fields = paths.filter_map(|path| counted_field(query.catalogue, path));
-        fields.any(|filtered| filtered.reported_path() == counted.reported_path())
-            || (counted.is_size && selection.has(LARGEST))
-    };
+impl Distortion {
+    /// Returns `None` if the page's filter allows a table of this measure.
+    pub(crate) fn find(query: &Query<'_>, measure: &Measure) -> Option<Self> {
+        let selection = &query.url.selection;
+        let is_filtered_by = |counted: &Field| {
+            let paths = selection.conditions().iter().flat_map(Condition::fields);
+            let mut fields = paths.filter_map(|path| counted_field(query.catalogue, path));
+            fields.any(|filtered| filtered.reported_path() == counted.reported_path())
+                || (counted.is_size && selection.has(LARGEST))
+        };
 
-    let is_by_value =
-        is_filtered_by(&measure.counter) || measure.denominator(&measure.counter).is_some_and(is_filtered_by);
-    is_by_value || selection.has_week() || selection.has(GONE)
+        if selection.has(GONE) {
+            Some(Self::OneDay)
+        } else if is_filtered_by(&measure.counter) || measure.denominator(&measure.counter).is_some_and(is_filtered_by)
+        {
+            Some(Self::OwnValues)
+        } else if selection.has_week() {
+            Some(Self::RecentEvents)
+        } else {
+            None
+        }
+    }
 }
 
 /// Tallies the sampled days for each counter. A day can take many megabytes, so it is dropped once no later day can be

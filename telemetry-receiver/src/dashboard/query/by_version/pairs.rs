@@ -12,7 +12,7 @@ pub(super) struct Pair {
 /// A field's sum over some reports, and what it can be divided by.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Sums {
-    value: f64,
+    pub(super) value: f64,
     /// The number of days that the reports cover.
     days: f64,
     /// The sum of a rate's denominator. For any other field, it is the number of days.

@@ -135,6 +135,7 @@ impl<'a> Tally<'a> {
             rate: if self.is_rate { row.all.quotient() } else { row.ordinary.quotient() },
             rate_without_outliers: row.ordinary.quotient(),
             days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
+            total: row.all.value,
             installations,
             group: None,
             sort_key: sort_key.to_owned(),

@@ -13,13 +13,18 @@ use crate::values::fields::DIGITS;
 #[derive(Clone, Default)]
 pub(crate) struct LabelSums {
     /// The sum of each label counter, keyed by its path.
-    pub(in crate::dashboard::query) by_path: BTreeMap<String, f64>,
+    pub(super) by_path: BTreeMap<String, f64>,
     /// The sum of the counter that has all labels together.
-    pub(in crate::dashboard::query) all: f64,
+    pub(super) all: f64,
     pub(crate) days: u64,
 }
 
 impl LabelSums {
+    /// Collects the sum of each label, and that of `all` labels together, over an unknown number of days.
+    pub(crate) fn new<'f>(labels: impl Iterator<Item = (&'f Field, f64)>, all: f64) -> Self {
+        Self { by_path: labels.map(|(label, sum)| (label.path.clone(), sum)).collect(), all, days: 0 }
+    }
+
     /// Loads the stored totals of those days that have expired.
     pub(crate) async fn of_expired_days(
         query: &Query<'_>,

@@ -25,7 +25,7 @@ type DailyTotals = Vec<(Day, Option<f64>)>;
 pub(crate) struct Sparklines(BTreeMap<String, DailyTotals>);
 
 impl Sparklines {
-    /// Loads the counters among these fields. The result is empty on filtered pages and public dashboards.
+    /// Loads the counters among these fields, except for rates. The result is empty on filtered pages and public dashboards.
     pub(crate) async fn read(query: &Query<'_>, counters: &Counters, fields: &[&Field]) -> sqlx::Result<Self> {
         let mut sparklines = Self::default();
         let Some(start) = query.start else { return Ok(sparklines) };
@@ -33,7 +33,8 @@ impl Sparklines {
             return Ok(sparklines);
         }
 
-        for counter in fields.iter().filter(|field| field.is_counter() && has_total(field)) {
+        let is_plain = |field: &&&Field| field.is_counter() && has_total(field) && counters.rate(field).is_none();
+        for counter in fields.iter().filter(is_plain) {
             sparklines.0.insert(counter.path.clone(), daily_totals(query, counters, counter, start).await?);
         }
         Ok(sparklines)
@@ -51,10 +52,7 @@ async fn daily_totals(
     start: Day,
 ) -> sqlx::Result<DailyTotals> {
     let last = query.timeline.last;
-    let known = match counters.measure(counter) {
-        Some(measure) => measure.days.known.clone(),
-        None => query.days_of(&counter.path).await?,
-    };
+    let known = query.days_of(&counter.path).await?;
     let amounts = query.snapshot.lock().await.stored_amounts(start..=last, &counter.path).await?;
 
     let mut totals = Vec::new();
