@@ -280,3 +280,19 @@ fn rows_that_differ_only_in_the_suffix_of_a_version_are_different_reports() {
 
     assert_eq!(receiver.export(&[]).len(), 2);
 }
+
+/// No release has shortened a version without a `v`, so the second table can't repeat the first.
+#[test]
+fn hotfix_without_a_v_does_not_replace_the_reports_of_its_release() {
+    let receiver = TestReceiver::start();
+
+    for (version, rows) in [("2.0.0", 30), ("2.0.0-hotfix1", 10)] {
+        let rows = format!("{},{version},Debian\n", time(1)).repeat(rows);
+        fs::write(receiver.path("table"), format!("at,version,environment.os\n{rows}")).unwrap();
+        receiver.succeed(&["import", "--time", "at", "table"]);
+    }
+
+    let reports = receiver.export(&[]);
+    let stored = |version: &str| reports.iter().filter(|report| report["fields"]["version"] == version).count();
+    assert_eq!([stored("2.0.0"), stored("2.0.0-hotfix1")], [30, 10]);
+}

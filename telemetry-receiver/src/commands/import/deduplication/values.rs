@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde_json::Value;
-use telemetry_core::Version;
 
 use super::Deduplicator;
 use super::fingerprint::Fingerprint;
@@ -67,7 +66,7 @@ impl DayValues {
         self.hash_shared(values, |field| field.value)
     }
 
-    /// Like [`Self::digest`], but also equal for a row that [lacks the suffix](Values::differ_from) of a version.
+    /// Like [`Self::digest`], but equal for a row that [lacks the suffix](Values::differ_from) of a version.
     pub(super) fn shortened_digest(&self, values: &Values) -> u32 {
         self.hash_shared(values, |field| field.shortened)
     }
@@ -84,24 +83,24 @@ pub(super) struct Values(Box<[HashedField]>);
 struct HashedField {
     path: u32,
     value: u32,
-    /// The hash of the value [without its suffixes](without_suffixes).
+    /// The hash of the value [as earlier releases stored it](without_suffixes).
     shortened: u32,
 }
 
 impl Values {
     /// Returns `true` if a stored row has another value for one of this report's paths. The row may lack the suffix of
-    /// a version, because earlier releases stored `v2.0.0-hotfix1` as `2.0.0`.
+    /// a version that was sent with a `v`, because earlier releases stored `v2.0.0-hotfix1` as `2.0.0`.
     pub(super) fn differ_from(&self, row: &Self) -> bool {
         self.0.iter().any(|own| row.get(own.path).is_some_and(|value| value != own.value && value != own.shortened))
     }
 
-    fn read(json: &str) -> sqlx::Result<Self> {
+    fn read(json: &str, versions_after_v: &[String]) -> sqlx::Result<Self> {
         let fields = read_fields(json)?;
 
         let field = |(path, value)| HashedField {
             path: hash(path),
             value: hash(value),
-            shortened: hash(&without_suffixes(value)),
+            shortened: hash(&without_suffixes(value, versions_after_v)),
         };
         let mut hashed: Box<[_]> = fields.iter().map(field).collect();
         hashed.sort_unstable_by_key(|field| field.path);
@@ -122,7 +121,7 @@ fn load_reports(
     let mut values = HashMap::new();
     source.reports.each_keyless_report(day, |position, from_file| {
         if positions.contains(&position) {
-            values.insert(position, Values::read(&from_file.report.fields)?);
+            values.insert(position, Values::read(&from_file.report.fields, &from_file.versions_after_v)?);
         }
         Ok(())
     })?;
@@ -134,7 +133,7 @@ async fn load_rows(source: &Deduplicator<'_>, rows: &[&Row]) -> sqlx::Result<Has
     for rows in rows.chunks(ROWS_PER_QUERY) {
         let positions: HashMap<_, _> = rows.iter().map(|row| (row.key.to_string(), row.position)).collect();
         for (key, stored) in reports_with_keys(source.store, positions.keys().collect()).await? {
-            values.insert(positions[&key], Values::read(&stored.fields)?);
+            values.insert(positions[&key], Values::read(&stored.fields, &[])?);
         }
     }
     Ok(values)
@@ -148,16 +147,16 @@ fn paths(values: &HashMap<usize, Values>) -> HashSet<u32> {
     values.values().flat_map(|values| &values.0).map(|field| field.path).collect()
 }
 
-/// Removes the suffix from a version, or from each version in a list.
-fn without_suffixes(value: &Value) -> Value {
+/// Removes the suffix from these versions, also in a list.
+fn without_suffixes(value: &Value, versions: &[String]) -> Value {
     match value {
-        Value::String(text) if text.parse::<Version>().is_ok() => {
+        Value::String(text) if versions.contains(text) => {
             without_build_metadata(text).map_or_else(|| value.clone(), Value::from)
         }
         Value::Array(items) => {
             // A list has each text once, so versions that lose their suffixes are merged.
             let mut seen = HashSet::new();
-            items.iter().map(without_suffixes).filter(|item| seen.insert(item.clone())).collect()
+            items.iter().map(|item| without_suffixes(item, versions)).filter(|item| seen.insert(item.clone())).collect()
         }
         _ => value.clone(),
     }
