@@ -23,6 +23,8 @@ pub(crate) enum Warning {
     UnstoredType(TypeChange),
     /// The type of this path was refused, and the process has no say in types.
     RefusedElsewhere(String),
+    /// A command without files drops these built-in fields, which a public receiver may ignore only to hide them.
+    HiddenByPublic(Vec<String>),
     /// Another receiver has stored these differing types or keys.
     Disagreement(Vec<String>),
     /// The same, but that receiver is private, so this public one can't replace them.
@@ -37,6 +39,18 @@ pub(super) fn banned_but_listed(files: &CatalogueFiles, known: &Definitions) -> 
 
     let listed = known.bans.paths().filter(|path| files.catalogue.first_stored_at(path).is_some());
     listed.map(|path| Warning::BannedField(path.to_owned())).collect()
+}
+
+/// Returns a warning if a command drops built-in fields that a private receiver would store.
+///
+/// The command can't store them unasked, because the public receiver may be the only one.
+pub(super) fn hidden_by_public(files: &CatalogueFiles, known: &Definitions) -> Result<Option<Warning>, String> {
+    if !files.is_empty() {
+        return Ok(None);
+    }
+
+    let paths: Vec<_> = known.hidden_built_in_fields()?.into_iter().map(|field| field.path).collect();
+    Ok((!paths.is_empty()).then_some(Warning::HiddenByPublic(paths)))
 }
 
 /// Describes a catalogue that lacks the stored installation identifier.
@@ -67,6 +81,12 @@ impl fmt::Display for Warning {
                 f,
                 "{path} is dropped from new reports, because its stored values have another type than in the catalogue. \
                 Fix: start `serve` without --public, which applies the type or says how to"
+            ),
+            Self::HiddenByPublic(paths) => write!(
+                f,
+                "Dropping these built-in fields, because a public receiver's catalogue ignores them: {}. \
+                Fix: to store them, pass a catalogue that doesn't ignore them with --catalogue",
+                paths.join(", ")
             ),
             Self::Disagreement(differences) => {
                 write_disagreement(f, differences, "give every receiver the same catalogue")

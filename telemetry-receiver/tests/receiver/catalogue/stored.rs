@@ -110,6 +110,53 @@ fn repeated_copy_brings_the_built_in_fields_that_a_public_receiver_hides() {
     assert_eq!(moved, [r#"{"environment.os":"Debian"}"#; 2]);
 }
 
+const HIDDEN_FIELD_WARNING: &str = "a public receiver's catalogue ignores them: environment.os. \
+    Fix: to store them, pass a catalogue that doesn't ignore them with --catalogue";
+
+/// Starts a public receiver that hides `environment.os`. Its file `all` is a catalogue that doesn't.
+fn hiding_the_operating_system() -> TestReceiver {
+    let public = TestReceiver::with_files(&[("--catalogue", &fields(&[("environment.os", "ignored")]))], &["--public"]);
+    fs::write(public.path("all"), fields(&[])).unwrap();
+    public
+}
+
+#[test]
+fn import_names_a_field_that_a_public_receiver_hides_and_stores_it_only_on_request() {
+    let public = hiding_the_operating_system();
+    fs::write(public.path("export"), exported(&report(), 1, 1).to_string()).unwrap();
+
+    assert_contains(&public.notes(&["import", "export"]), HIDDEN_FIELD_WARNING);
+    assert_eq!(stored_fields(&public), [json!({ "jobs": 5 })]);
+
+    assert_eq!(public.notes(&["import", "export", "--catalogue", "catalogue"]), "");
+    assert_eq!(stored_fields(&public), [json!({ "jobs": 5 })]);
+
+    public.succeed(&["import", "export", "--catalogue", "all"]);
+    assert_eq!(stored_fields(&public), [json!({ "jobs": 5, "environment.os": "Debian" })]);
+}
+
+#[test]
+fn copy_names_a_field_that_a_public_receiver_hides_and_stores_it_only_on_request() {
+    let public = hiding_the_operating_system();
+    let to = database::location(public.directory.path());
+    let key = ["--key-file", "telemetry.key"];
+
+    let copy_a_report = |id: u8, options: &[&str]| {
+        let report = json!({ "id": id, "jobs": id, "environment": { "os": "Debian" } });
+        let source = [&key[..], &["--database", "source.sqlite", "--catalogue", "all"]].concat();
+        public.import(&source, [exported(&report, 1, id.into())]);
+        public.notes(&[&["copy", "--from", "source.sqlite", "--to", &to], &key[..], options].concat())
+    };
+
+    assert_contains(&copy_a_report(1, &[]), HIDDEN_FIELD_WARNING);
+    assert_eq!(copy_a_report(2, &["--catalogue", "catalogue"]), "");
+    assert_contains(&copy_a_report(3, &["--catalogue", "all"]), "the files now store them: environment.os.");
+
+    let mut stored = stored_fields(&public);
+    stored.sort_by_key(|fields| fields["jobs"].as_u64());
+    assert_eq!(stored, [json!({ "jobs": 1 }), json!({ "jobs": 2 }), json!({ "jobs": 3, "environment.os": "Debian" })]);
+}
+
 #[test]
 fn private_receiver_without_files_stores_a_hidden_section_except_for_its_bans() {
     let catalogue = fields(&[("environment", "ignored"), ("environment.os", "ignored")]);
