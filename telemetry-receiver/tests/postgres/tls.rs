@@ -1,6 +1,7 @@
 //! TCP and TLS between the receiver and its database.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -171,6 +172,46 @@ fn hostaddr_takes_precedence_over_a_socket() {
     let url = format!("postgres://test@127.0.0.1:{port}/postgres");
     let error = fail(receiver.command(&["verify", "--database", &url]).env("PGHOSTADDR", "db1"));
     assert!(error.contains("invalid database URL or PGHOSTADDR"), "{error}");
+}
+
+#[test]
+fn pghost_applies_to_a_url_that_has_a_user_but_no_host() {
+    skip_unless!(Postgres);
+    let ca = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
+    let server = Postgres::encrypted(&port, &ca.certificate(Flaw::WrongName).unwrap());
+    let receiver = TestReceiver::start();
+    let verify = |url: &str, host: &str| {
+        let mut command = receiver.command(&["verify", "--database", url]);
+        command.env("PGHOST", host).env("PGPORT", &port).env("PGPASSFILE", receiver.path("passwords"));
+        command
+    };
+
+    // Nothing listens in the receiver's directory, whereas the server would accept a connection to localhost.
+    let no_socket = receiver.directory.path().to_str().unwrap();
+    let socket = server.directory.to_str().unwrap();
+    fail(&mut verify("postgres://test@/postgres", no_socket));
+    for (url, host) in [
+        ("postgres://test@/postgres", socket),
+        ("postgres://test@/postgres", &format!("{no_socket},{socket}")),
+        ("postgres://test@127.0.0.1/postgres", no_socket),
+        ("postgres://test@/postgres?host=127.0.0.1", no_socket),
+    ] {
+        assert_eq!(succeed(&mut verify(url, host)), VERIFIED, "{url} {host}");
+    }
+
+    // Both the password and the certificate are only for this name.
+    server.sql("postgres", "CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'g3heim'");
+    let rules = "local all all trust\nhost all all 127.0.0.1/32 scram-sha-256\n";
+    fs::write(server.directory.join("data/pg_hba.conf"), rules).unwrap();
+    server.set("log_line_prefix", "reloaded");
+    fs::write(receiver.path("passwords"), "elsewhere.example:*:*:guarded:g3heim\n").unwrap();
+    fs::set_permissions(receiver.path("passwords"), fs::Permissions::from_mode(0o600)).unwrap();
+
+    let ca_file = ca.file().display();
+    let url = format!("postgres://guarded@/postgres?hostaddr=127.0.0.1&sslmode=verify-full&sslrootcert={ca_file}");
+    assert_eq!(succeed(&mut verify(&url, "elsewhere.example")), VERIFIED);
 }
 
 fn replace_certificate(server: &Postgres, pem: &str) {

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::sync::{Arc, OnceLock};
 use std::{env, fmt};
 
-use percent_encoding::percent_decode_str;
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use sqlx::ConnectOptions;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
@@ -63,8 +63,14 @@ impl fmt::Debug for Servers {
 impl Servers {
     pub(crate) fn read(url: &str) -> Result<Self, BoxError> {
         let (base, query) = url.split_once('?').unwrap_or((url, ""));
-        let default_address = env::var_os("PGHOSTADDR").and_then(|value| value.into_string().ok()).unwrap_or_default();
+        let default_host = utf8_percent_encode(&variable("PGHOST"), NON_ALPHANUMERIC).to_string();
+        let default_address = variable("PGHOSTADDR");
+
+        // `sqlx` reads `PGHOST` too, but the placeholder would override it.
         let mut parameters = known_parameters(query);
+        if !default_host.is_empty() && !has_host(base, &parameters) {
+            parameters.push(Parameter { name: "host", value: &default_host });
+        }
         if !default_address.is_empty() && parameters.iter().all(|parameter| parameter.name != "hostaddr") {
             parameters.push(Parameter { name: "hostaddr", value: &default_address });
         }
@@ -103,6 +109,20 @@ impl Server {
         let options = options.extra_float_digits(None).disable_statement_logging();
         with_ca(options, self.ca.as_deref())
     }
+}
+
+/// Returns an environment variable, or an empty string if it isn't set.
+fn variable(name: &str) -> String {
+    env::var_os(name).and_then(|value| value.into_string().ok()).unwrap_or_default()
+}
+
+/// Returns whether a URL has a host, either before its path or as a parameter.
+fn has_host(base: &str, parameters: &[Parameter<'_>]) -> bool {
+    let after_scheme = base.split_once("://").map_or(base, |(_, rest)| rest);
+    let user_and_hosts = after_scheme.split('/').next().unwrap_or_default();
+    let hosts = user_and_hosts.rsplit('@').next().unwrap_or_default();
+
+    !hosts.is_empty() || last_value(parameters, "host").is_some()
 }
 
 fn host_and_port(options: &PgConnectOptions) -> String {
@@ -181,11 +201,7 @@ fn connect_to_address<'a>(address: &'a str, host: &mut String, query: &mut Vec<P
     let is_socket = |host: &str| ["/", "%2F", "%2f"].iter().any(|slash| host.starts_with(slash));
     let is_name = |host: &str| !host.is_empty() && !is_socket(host);
 
-    let has_name = match last_value(query, "host") {
-        Some(parameter) => is_name(parameter),
-        None if host.is_empty() => env::var_os("PGHOST").is_some_and(|variable| variable.to_str().is_some_and(is_name)),
-        None => is_name(host),
-    };
+    let has_name = is_name(last_value(query, "host").unwrap_or(host));
 
     // Once `sqlx` has read a socket, no later host replaces it.
     query.retain(|parameter| parameter.name != "host" || is_name(parameter.value));
