@@ -291,16 +291,26 @@ fn rollback_after_a_silence_is_a_downgrade_unless_the_older_node_explains_it() {
 }
 
 #[test]
-fn cluster_whose_older_node_returns_first_and_then_upgrades_has_no_downgrade() {
-    let node = |node: u8, version, days_ago: u64| {
-        exported(&report(2, node.into(), version), days_ago, u128::from(node) << 16 | u128::from(days_ago))
-    };
+fn rollback_after_a_silence_stays_a_downgrade_if_several_nodes_install_the_fix() {
     let mut lines = shop_lines(1..=1, 1..=30, |_, _| ("1.0.0", json!({})));
-    lines.extend((20..=28).map(|days_ago| node(21, "4.0.0", days_ago)));
-    lines.extend((21..=28).chain([9]).map(|days_ago| node(22, "1.0.0", days_ago)));
-    lines.extend((1..=8).flat_map(|days_ago| [21, 22].map(|number| node(number, "4.1.0", days_ago))));
+    for days_ago in (1..=13).chain(23..=30) {
+        let (version, restarts) = match days_ago {
+            23.. => ("3.2.0", 0),
+            6.. => ("3.1.0", 1),
+            _ => ("3.2.1", 2),
+        };
 
-    assert_eq!(selected(&with_lines(&json!([]), &[], lines), "_back=4.0"), "0");
+        // Number 2 is a cluster. Number 3 is a server whose node identifier changes at each start, as on the last day.
+        let mut nodes = vec![(2, 20), (2, 21), (2, 22), (3, 30 + restarts)];
+        if days_ago == 1 {
+            nodes.push((3, 39));
+        }
+        for (installation, node) in nodes {
+            lines.push(exported(&report(installation, node, version), days_ago, node << 24 | u128::from(days_ago)));
+        }
+    }
+
+    assert_eq!(selected(&with_lines(&json!([]), &[], lines), "_back=3.2.0"), "2");
 }
 
 #[test]

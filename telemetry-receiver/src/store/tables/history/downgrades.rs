@@ -17,7 +17,8 @@
 //!
 //! A silent installation loses its version after a week, so its next one is compared with the version that it
 //! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that same version
-//! ever returns, or if a cluster gets a newer one. The silence may have begun before the period.
+//! ever returns. A newer one is no excuse, because a rollback usually ends with a fix. The silence may have begun before
+//! the period.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -49,8 +50,6 @@ const SILENT: &str = ".silent";
 struct Silences {
     /// The installations that are active on the last day. Most others are test systems that never report again.
     tracked: Bitmap,
-    /// The installations that have several nodes on the last day.
-    clusters: Bitmap,
     /// The installations that are silent now, as the field [`SILENT`].
     silent: Sets,
     /// The installations that came back with an older version, as the field [`DOWNGRADED`].
@@ -107,10 +106,7 @@ impl DeltaReader {
         let last = *days.end();
         let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
         let silent = self.silent_at_start(snapshot, days, path, &tracked).await?;
-
-        let by_nodes = snapshot.group_by_nodes(last, &tracked).await?;
-        let clusters = union(by_nodes.iter().filter(|(nodes, _)| *nodes > 1.0).map(|(_, group)| group)).into_owned();
-        Ok(Silences { tracked, clusters, silent, falls: Sets::default() })
+        Ok(Silences { tracked, silent, falls: Sets::default() })
     }
 
     /// Loads the `tracked` installations that are silent on the first of these days, as the field [`SILENT`].
@@ -167,9 +163,8 @@ impl Silences {
 
         let mut falls = falls_between(&self.silent, SILENT, &versions, path);
         for (version, fallen) in self.falls.values(DOWNGRADED) {
-            let mut excused = at_least(version, &(fallen & &self.clusters), &versions, path);
-            excused |= &*union(versions.get(path, version));
-            falls.add(DOWNGRADED, version, fallen - &excused);
+            let returned = union(versions.get(path, version));
+            falls.add(DOWNGRADED, version, fallen - &*returned);
         }
         self.falls = falls;
 
