@@ -216,6 +216,30 @@ fn ever_used_is_a_link_that_inverts_to_never_used() {
 }
 
 #[test]
+fn history_filter_names_each_of_its_fields() {
+    let fields = json!([
+        { "path": "shop.sso", "type": "flag", "title": "SSO" },
+        { "path": "shop.tls", "type": "flag", "title": "TLS" },
+        { "path": "shop.pages", "type": "count", "accumulates": true, "title": "Pages" },
+        { "path": "shop.os", "type": "label", "title": "System" },
+        { "path": "shop.osVersion", "type": "version" },
+    ]);
+    let receiver = with_lines(&fields, &[], shop_lines(1..=3, [15, 8, 1], |_, _| ("1.0.0", json!({ "sso": true }))));
+
+    for (filter, name) in [
+        ("_never=shop.sso:true&_never=shop.tls:true", "Never used together: SSO and TLS since"),
+        ("_ever=shop.sso:true&_ever=shop.tls:false", "Ever used together: SSO and TLS: No since"),
+        ("_left=shop.pages:1..&_left=shop.tls:true", "Stopped using together: Pages: Any and TLS since"),
+        ("_omitted=shop.sso:true&_omitted=shop.tls:true", "No longer reported together: SSO and TLS since"),
+        // These select a single row of a field's page.
+        ("_ever=shop.os:Debian&_ever=shop.osVersion:12", "Ever used: System: Debian 12 since"),
+        ("_ever=shop.os:Debian&_ever=shop.os:Alpine", "Ever used: System: Debian or Alpine since"),
+    ] {
+        assert_contains(&receiver.page(&format!("/?{filter}")).texts(".chip")[0], name);
+    }
+}
+
+#[test]
 fn installation_without_a_version_has_left_its_release_but_may_have_had_any_other() {
     let mut lines = shop_lines(1..=5, [22, 15, 8, 1], |_, _| ("1.0.0", json!({})));
     let mut without_version = report(5, 5, "");
