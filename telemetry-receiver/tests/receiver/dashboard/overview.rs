@@ -276,3 +276,17 @@ fn switching_to_or_from_a_dev_build_of_the_same_version_is_not_a_downgrade() {
 
     assert_eq!(receiver.page("/?_back=2.11").texts(".first strong"), ["2"]);
 }
+
+#[test]
+fn largest_filter_says_why_it_cannot_rank_installations() {
+    let fields = json!([{ "path": "shop.seats", "type": "count", "size": true }]);
+    let overview = |installations: u128, shop: Value, filter: &str| {
+        let lines = (1..=installations).map(|number| shop_line(number, 1, "1.0.0", shop.clone()));
+        with_lines(&fields, &[], lines).page(&format!("/?{filter}")).text()
+    };
+
+    let unreported = r#"goes by the field marked "size": true in the catalogue, and no installation reports it."#;
+    assert_contains(&overview(20, json!({}), "_largest=true"), unreported);
+    assert_contains(&overview(19, json!({ "seats": 5 }), "_largest=true"), "needs at least 20 installations.");
+    assert_contains(&overview(20, json!({ "seats": 5 }), "_largest=true&version=2.0"), "No installations match");
+}
