@@ -120,6 +120,25 @@ fn label_that_moves_in_and_out_of_other_is_not_stopped() {
 }
 
 #[test]
+fn page_says_that_labels_beyond_the_daily_limit_have_no_history() {
+    let fields = json!([
+        { "path": "shop.few", "type": "label" },
+        { "path": "shop.many", "type": "label" },
+        { "path": "shop.events", "type": "counts", "accumulates": true },
+    ]);
+    let lines = shop_lines(1..=101, [15, 8, 1], |number, _| {
+        let label = format!("c{number}");
+        ("1.0.0", json!({ "few": format!("c{}", number % 100), "many": label, "events": { &label: 1 } }))
+    });
+    let receiver = with_lines(&fields, &[], lines);
+
+    let reason = "The history is incomplete, because only each day's 100 most common values are kept.";
+    assert_contains(&receiver.page("/fields/shop.many").text(), reason);
+    assert_contains(&receiver.page("/fields/shop.events").text(), reason);
+    assert!(!receiver.page("/fields/shop.few").text().contains(reason));
+}
+
+#[test]
 fn counter_and_its_labels_show_who_had_none_in_a_week_with_reports() {
     let fields = json!([
         { "path": "shop.exports", "type": "counts", "accumulates": true },
