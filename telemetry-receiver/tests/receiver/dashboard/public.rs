@@ -82,6 +82,23 @@ fn values_reported_by_too_few_installations_are_hidden() {
     }
 }
 
+/// In its sorted place, the row would reveal how a hidden label begins.
+#[test]
+fn row_of_hidden_labels_is_the_last_of_its_day() {
+    let lines = shop_lines(1..=21, [2, 1], |number, _| {
+        let backend = match number {
+            1..=10 => "disk",
+            11 => "nas-of-aberg",
+            _ => "tape",
+        };
+        ("1.0.0", json!({ "backend": backend }))
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.backend", "type": "label" }]), &["--public"], lines);
+
+    let values: Vec<_> = receiver.table("fields/shop.backend").iter().map(|row| row["value"].clone()).collect();
+    assert_eq!(values, ["disk", "tape", "each other value"].repeat(2));
+}
+
 #[test]
 fn page_does_not_deny_that_a_hidden_value_was_given_up() {
     let lines = shop_lines(1..=20, [22, 15, 8, 1], |number, days_ago| {
