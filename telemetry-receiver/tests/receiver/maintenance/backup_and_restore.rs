@@ -296,6 +296,23 @@ fn restore_deletes_its_input_if_it_is_interrupted_while_waiting_for_more() {
     assert_eq!(files_named(&receiver, "telemetry-receiver-backup."), [""; 0]);
 }
 
+/// Ctrl+C also ends the command before the pipe, so `restore` can fail on its input before it has handled the signal.
+#[test]
+fn restore_dies_of_a_signal_that_arrives_while_it_fails() {
+    skip_unless!(Strace);
+    let receiver = killed_receiver(0);
+    let errors = receiver.path("errors");
+    let stderr = File::create(&errors).unwrap();
+
+    // The signal arrives with the error message. With -D, the child process is the command itself.
+    let only_errors = format!("--trace-path={}", errors.display());
+    let strace = ["/usr/bin/strace", "-D", "-f", "-o", "trace", &only_errors, "--inject=write:signal=TERM"];
+    let status = receiver.wrapped_command(&strace, &["restore", "-"]).stderr(stderr).status().unwrap();
+
+    assert_contains(&fs::read_to_string(errors).unwrap(), "the file is empty");
+    assert_eq!(status.signal(), Some(Signal::TERM.as_raw()), "{status}");
+}
+
 #[test]
 fn backup_deletes_the_partial_file_of_a_killed_backup_but_not_of_a_running_one() {
     skip_unless!(Strace);
