@@ -29,22 +29,39 @@ fn check_shows_the_status_of_a_refusing_proxy() {
 
 #[test]
 fn check_fails_like_send_on_a_redirect_that_applies_to_reports() {
-    for status in [307, 308] {
+    for (status, location, target) in [
+        (308, "/v2?key=s3cret", "the path /v2"),
+        (307, "/v1/?key=s3cret", "the path /v1/"),
+        (307, "https://new.example/v1", "https://new.example"),
+    ] {
         let endpoint = Collector::start().unwrap();
-        endpoint.answering_with(vec![Answer::status(status).with_header("location", "/v2?key=s3cret")]);
+        let url = format!("{}/v1", endpoint.url());
+        endpoint.answering_with(vec![Answer::status(status).with_header("location", location)]);
         let expected = format!(
-            "HTTP {status}: redirected to the path /v2, but redirects are not followed. \
+            "HTTP {status}: redirected to {target}, but redirects are not followed. \
             Fix: change the endpoint if you trust that location"
         );
 
         for command in ["send", "check"] {
-            let output = agent().option("--endpoint", endpoint.url()).to_its_end(&[command, "--no-node"]).unwrap();
+            let output = agent().option("--endpoint", &url).to_its_end(&[command, "--no-node"]).unwrap();
             assert!(!output.status.success(), "{output:?}");
 
             let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
             let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
             assert!(words.contains(&expected), "{text}");
         }
+    }
+}
+
+/// Web frameworks use 307 to send a browser to their documentation, and still accept `POST`.
+#[test]
+fn check_doubts_a_temporary_redirect_to_another_page() {
+    for status in [302, 307] {
+        let output = check(Answer::status(status).with_header("location", "/docs?key=s3cret"));
+
+        let words = output.split_whitespace().collect::<Vec<_>>().join(" ");
+        let expected = format!("unconfirmed: a GET request returned HTTP {status}, a redirect to the path /docs. ");
+        assert!(words.contains(&expected), "{output}");
     }
 }
 
