@@ -147,6 +147,61 @@ pub enum DeliverError {
     Refused(Line),
 }
 
+impl DeliverError {
+    /// Sets the receiver's fault that caused this error.
+    ///
+    /// The settings page then says whose server has failed, instead of showing advice that its users can't follow. Leave
+    /// it out if the cause is likely on the sending side, such as a failed DNS lookup or a proxy's refusal.
+    #[must_use]
+    pub fn with_receiver_fault(mut self, fault: ReceiverFault) -> Self {
+        let (Self::Unreachable(line)
+        | Self::Unanswered(line)
+        | Self::Busy { reason: line, .. }
+        | Self::TooLarge(line)
+        | Self::Gone(line)
+        | Self::Refused(line)) = &mut self;
+
+        line.receiver_fault = Some(fault);
+        self
+    }
+
+    /// Returns the receiver's fault that caused this error, if one is known.
+    #[must_use]
+    pub fn receiver_fault(&self) -> Option<ReceiverFault> {
+        let (Self::Unreachable(line)
+        | Self::Unanswered(line)
+        | Self::Busy { reason: line, .. }
+        | Self::TooLarge(line)
+        | Self::Gone(line)
+        | Self::Refused(line)) = self;
+
+        line.receiver_fault
+    }
+
+    /// Gives this error the cause of the one that it rewords.
+    #[cfg(feature = "engine")]
+    pub(crate) fn with_fault_of(self, original: &Self) -> Self {
+        match original.receiver_fault() {
+            Some(fault) => self.with_receiver_fault(fault),
+            None => self,
+        }
+    }
+}
+
+/// A cause of a [`DeliverError`] that usually only the receiver's operator can fix.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ReceiverFault {
+    /// The receiver accepts no connection, or the TLS handshake fails.
+    NoConnection,
+    /// The receiver's certificate can't be verified.
+    Certificate,
+    /// The receiver sends no response, or an invalid one.
+    NoResponse,
+    /// The receiver responds with this HTTP status.
+    Status(u16),
+}
+
 /// Converts an I/O error into [`DeliverError::Unreachable`].
 impl From<io::Error> for DeliverError {
     fn from(error: io::Error) -> Self {

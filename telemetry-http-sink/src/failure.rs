@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::io;
 
-use telemetry_core::{DeliverError, Line};
+use telemetry_core::{DeliverError, Line, ReceiverFault};
 use telemetry_http_client::{Explanation, Tls, cause};
 
 use crate::proxy::HttpProxy;
@@ -74,13 +74,22 @@ impl SendFailure {
     pub(crate) fn into_deliver_error(self, proxy: Option<&HttpProxy>) -> DeliverError {
         let text = Line::new(self.explanation_through(proxy));
 
-        if !self.can_retry {
+        let error = if !self.can_retry {
             DeliverError::Refused(text)
         } else if self.step == Step::Request {
             // The report may have reached the receiver.
             DeliverError::Unanswered(text)
         } else {
             DeliverError::Unreachable(text)
+        };
+
+        // A proxy can cause a failure at any step, even with a certificate of its own.
+        match self.step {
+            _ if proxy.is_some() => error,
+            Step::Lookup | Step::Tunnel => error,
+            Step::Connect | Step::Handshake => error.with_receiver_fault(ReceiverFault::NoConnection),
+            Step::Certificate => error.with_receiver_fault(ReceiverFault::Certificate),
+            Step::Request => error.with_receiver_fault(ReceiverFault::NoResponse),
         }
     }
 
@@ -152,4 +161,23 @@ fn is_transient(error: &rustls::Error) -> bool {
 fn is_io(error: &(dyn Error + 'static), kind: io::ErrorKind) -> bool {
     // Search the whole chain, because `reqwest` wraps handshake errors in an `io::Error` of a different kind.
     cause::chain(error).filter_map(|cause| cause.downcast_ref::<io::Error>()).any(|error| error.kind() == kind)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn receiver_is_not_blamed_for_a_lookup_or_behind_a_proxy() {
+        let proxy = HttpProxy::parse("http://proxy:3128").unwrap();
+        let fault = |step, proxy| {
+            SendFailure::new(step, &io::Error::other("failed"), None).into_deliver_error(proxy).receiver_fault()
+        };
+
+        assert_eq!(fault(Step::Connect, None), Some(ReceiverFault::NoConnection));
+        assert_eq!(fault(Step::Lookup, None), None);
+        for step in [Step::Connect, Step::Tunnel, Step::Certificate, Step::Request] {
+            assert_eq!(fault(step, Some(&proxy)), None, "{step:?}");
+        }
+    }
 }

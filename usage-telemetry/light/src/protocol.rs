@@ -7,7 +7,7 @@
 use std::time::{Duration, SystemTime};
 
 use http::{HeaderMap, HeaderValue, Request, Response, Uri};
-use telemetry_core::{DeliverError, Delivery, Destination, Line, Receipt, Remote, hex};
+use telemetry_core::{DeliverError, Delivery, Destination, Line, Receipt, ReceiverFault, Remote, hex};
 
 /// Whether a request is the first with its idempotency key.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ pub(crate) fn classify_response(response: &Response<()>, attempt: Attempt) -> Re
     let reason = Line::new(format_args!("HTTP {status}"));
     let retry_after = response.headers().get_all("retry-after").iter().filter_map(parse_retry_after).max();
 
-    match status {
+    let result = match status {
         200..=299 => Ok(receipt(reason.as_str(), response.headers())),
         410 => Err(DeliverError::Gone(reason)),
         413 => Err(DeliverError::TooLarge(reason)),
@@ -85,7 +85,8 @@ pub(crate) fn classify_response(response: &Response<()>, attempt: Attempt) -> Re
         // The receiver is still processing the first request.
         409 if attempt == Attempt::Retry => Err(DeliverError::Busy { reason, retry_after }),
         _ => Err(DeliverError::Refused(reason)),
-    }
+    };
+    result.map_err(|error| error.with_receiver_fault(ReceiverFault::Status(status)))
 }
 
 /// Builds a receipt with the hash from the `Telemetry-Receipt` header, unless that header is invalid or repeated.

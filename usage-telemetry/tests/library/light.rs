@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use telemetry_testkit::{Answer, Collector};
 use usage_telemetry::testing::{PRODUCT, without_waits};
-use usage_telemetry::{Builder, DeliveryResult, EnvVars, Outcome, Product, Setup};
+use usage_telemetry::{Builder, DeliverError, DeliveryResult, EnvVars, Outcome, Product, Setup};
 use usage_telemetry_light::{Response, Setup as LightSetup};
 
 fn logged(telemetry: Builder) -> Builder {
@@ -29,7 +29,8 @@ fn check_responses(statuses: [u16; 2], name: &'static str, value: &'static str) 
         Ok(Response::builder().status(status).header(name, value).body(())?)
     });
 
-    let meaning = |sent: &DeliveryResult| (sent.attempts(), sent.result().cloned().map_err(discriminant));
+    let kind = |error: &DeliverError| (discriminant(error), error.receiver_fault());
+    let meaning = |sent: &DeliveryResult| (sent.attempts(), sent.result().cloned().map_err(kind));
     let [full, light] = [full.builder(), light.builder()].map(|host| meaning(&report(host).status().results()[0]));
     assert_eq!(light, full, "{statuses:?} with {name}: {value}");
 }
