@@ -6,6 +6,8 @@ use std::net::IpAddr;
 
 use rustls::{AlertDescription, CertificateError, PeerIncompatible};
 
+use crate::short_keys::ShortKey;
+
 /// The prefix of every explanation for a certificate from an unknown CA.
 const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted authority";
 
@@ -109,6 +111,9 @@ impl Explanation {
                  (expected SHA-256 with an RSA, P-256 or P-384 key)",
                 "issue a new server certificate with SHA-256, from a CA with such a key",
             ),
+            Cause::Other(other) if other.0.is::<ShortKey>() => {
+                Self::new(ShortKey, "reissue that certificate with a longer key")
+            }
             // `rustls` doesn't re-export these `rustls-webpki` errors, so match on their `Debug` output.
             Cause::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
                 Self::new("the certificate is a CA certificate (expected basicConstraints=CA:FALSE)", REISSUE)

@@ -12,6 +12,7 @@ mod cryptography;
 mod explanations;
 pub mod file;
 mod race;
+mod short_keys;
 mod system_certificates;
 pub mod tcp;
 pub mod text;

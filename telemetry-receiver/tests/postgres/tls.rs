@@ -119,6 +119,8 @@ fn certificate_errors_explain_the_cause() {
         (str::from_utf8(&version_1.stdout).unwrap(), "X.509 v1"),
         (ca.certificate(Flaw::OfAuthority).unwrap().pem(), "CA:FALSE"),
         (ca.certificate(Flaw::Expired).unwrap().pem(), "has expired). Fix: renew it"),
+        // The driver reports a short key like this wrong signature.
+        (ca.again().unwrap().certificate(Flaw::None).unwrap().pem(), "an RSA key is shorter than 2,048 bits"),
     ] {
         replace_certificate(&server, pem);
         let text = verify(&receiver, &port, &parameters, &[]);
