@@ -31,6 +31,10 @@ type Check = fn(&str) -> Result<()>;
 
 const LINKAGES: [Linkage; 2] = [Linkage::Dynamic, Linkage::Static];
 
+/// The most that the agent's binary in the Debian package may take, in bytes. It leaves room for gradual growth, but not
+/// for an unused crypto provider, which takes over 1 MB.
+const AGENT_SIZE_BUDGET: u64 = 6_500_000;
+
 /// Builds the release binaries of these programs.
 pub(crate) fn build_programs(tally: &mut Tally, programs: &[impl AsRef<str>]) {
     for program in programs {
@@ -140,6 +144,23 @@ fn build_and_test(program: &str, tally: &mut Tally) {
     for (name, check) in checks {
         tally.check(&format!("{program}, {name}"), || check(program));
     }
+
+    // The agent runs beside every node, so only its size has a budget.
+    if program == "telemetry-agent" {
+        tally.check(&format!("{program}, within its size budget"), || {
+            check_agent_size(&BuildDirectories::new()?.binary_path(program, Linkage::Dynamic))
+        });
+    }
+}
+
+fn check_agent_size(binary: &Path) -> Result<()> {
+    let size = fs::metadata(binary).with_context(|| binary.display().to_string())?.len();
+    ensure!(
+        size <= AGENT_SIZE_BUDGET,
+        "the agent takes {size} bytes, but its budget is {AGENT_SIZE_BUDGET}. \
+        Fix: find the cause with `cargo xtask bench features`, or raise AGENT_SIZE_BUDGET"
+    );
+    Ok(())
 }
 
 /// A shell prelude for running the manual's commands as root. It retries the receiver, because a script doesn't pause
@@ -249,4 +270,20 @@ fn run_script(machine: &Machine, name: &str, variables: &[(&str, &str)]) -> Resu
 fn is_about(program: &str, block: &CodeBlock) -> bool {
     let mentions_other = PROGRAMS.iter().any(|other| *other != program && block.text.contains(other));
     block.place() == Place::Debian && !mentions_other
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn agent_that_exceeds_its_size_budget_fails() {
+        let binary = tempfile::NamedTempFile::new().unwrap();
+
+        binary.as_file().set_len(AGENT_SIZE_BUDGET).unwrap();
+        check_agent_size(binary.path()).unwrap();
+
+        binary.as_file().set_len(AGENT_SIZE_BUDGET + 1).unwrap();
+        check_agent_size(binary.path()).unwrap_err();
+    }
 }
