@@ -225,6 +225,6 @@ fn demo_highlights_only_the_elections_and_failed_backups_of_its_faulty_version()
 
     assert_eq!(overview.texts(".high").len(), 2);
     assert_contains(&overview.row("Counters", "Restarts and elections"), "after upgrading to 25.9.0");
-    assert_contains(&overview.row("Rates", "Failed backups"), "after upgrading to 25.9.0");
+    assert_contains(&overview.row("Rates", "Failed backups"), "after upgrading to 25.9.0 on CPU architecture: Arm64");
     assert_contains(&overview.row("Counters", "Data written"), "GiB");
 }
