@@ -538,3 +538,17 @@ fn small_source_with_a_gauge_hides_no_comparison_of_a_late_counter() {
 
     assert_contains(&total, "| 0% since 23 Nov");
 }
+
+#[test]
+fn counters_of_gone_installations_name_their_days() {
+    let fields = json!([{ "path": "shop.exports", "type": "count", "accumulates": true }]);
+    let mut lines = shop_lines(1..=20, 1..=29, |_, _| ("1.0.0", json!({ "exports": 1 })));
+    lines.extend(shop_lines(21..=30, 20..=29, |_, _| ("1.0.0", json!({ "exports": 1 }))));
+    let receiver = with_lines(&fields, &[], lines);
+
+    assert_contains(&receiver.page("/?_gone=true").text(), "Counters In the 7 days until 30 November");
+
+    let page = receiver.page("/fields/shop.exports?_gone=true");
+    assert_contains(&page.figure("Daily total"), "average of the 7 days until 30 November");
+    assert!(!page.text().contains("last 7 days"), "{}", page.text());
+}

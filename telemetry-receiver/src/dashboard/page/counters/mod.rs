@@ -9,10 +9,11 @@ use super::context::Context;
 use super::{Cell, Column, Name, Row, Table, TableKind, Text};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::MIN_SAMPLE_SIZE;
-use crate::dashboard::format::{TOTAL_DIGITS, Unit, short_day};
+use crate::dashboard::format::{TOTAL_DIGITS, Unit, long_day, short_day};
 use crate::dashboard::query::segment::Distribution;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::totals::Total;
+use crate::filter::GONE;
 
 pub(super) const DAILY_TOTAL: &str = "Daily total";
 
@@ -31,9 +32,11 @@ pub(super) fn shows_estimate(context: &Context<'_>, field: &Field) -> bool {
 
 /// Describes the days that a counter's total covers, such as `average of the last 7 days`.
 pub(super) fn span_of_total(context: &Context<'_>, field: &Field) -> String {
-    match context.counters.days(field) {
-        1 => "last day only".to_owned(),
-        days => format!("average of the last {days} days"),
+    match (context.counters.days(field), earlier_last_day(context)) {
+        (1, None) => "last day only".to_owned(),
+        (1, Some(last)) => format!("{last} only"),
+        (days, None) => format!("average of the last {days} days"),
+        (days, Some(last)) => format!("average of the {days} days until {last}"),
     }
 }
 
@@ -69,7 +72,7 @@ pub(super) fn note_on_change(context: &Context<'_>, field: &Field, total: &Total
 
 /// Describes the days that "Installations with any" covers. Without persistent identifiers, that is only the last day.
 pub(super) fn span_of_users(context: &Context<'_>, field: &Field) -> String {
-    in_the_last(if context.comparison.has_persistent_identifiers() { context.counters.days(field) } else { 1 })
+    in_the_last(context, if context.comparison.has_persistent_identifiers() { context.counters.days(field) } else { 1 })
 }
 
 /// Builds a table of a counter's labels, each with its installation count and, if known, its total.
@@ -80,7 +83,7 @@ pub(super) fn label_table(
     week: &Distribution<'_>,
     labels: &[RowFilter],
 ) -> Table {
-    name.title.words += &format!(" {}", in_the_last(context.counters.days(field)));
+    name.title.words += &format!(" {}", in_the_last(context, context.counters.days(field)));
 
     let row = |label: &RowFilter| {
         let mut cells = vec![context.share_cell(week.share(label), Some(label))];
@@ -134,8 +137,19 @@ pub(super) fn label_total_cell(context: &Context<'_>, field: &Field, label: &Row
     total.map(|total| amount_cell(field, total))
 }
 
-pub(super) fn in_the_last(days: u64) -> String {
-    if days == 1 { "on the last day".to_owned() } else { format!("in the last {days} days") }
+/// Describes the last `days` days of the page.
+pub(super) fn in_the_last(context: &Context<'_>, days: u64) -> String {
+    match (days, earlier_last_day(context)) {
+        (1, None) => "on the last day".to_owned(),
+        (1, Some(last)) => format!("on {last}"),
+        (_, None) => format!("in the last {days} days"),
+        (_, Some(last)) => format!("in the {days} days until {last}"),
+    }
+}
+
+/// Returns the page's last day if `_gone` has moved it to the start of the period.
+fn earlier_last_day(context: &Context<'_>) -> Option<String> {
+    context.query.url.selection.has(GONE).then(|| long_day(context.query.timeline.last))
 }
 
 /// Returns the column for the number of installations with a counter value above 0.

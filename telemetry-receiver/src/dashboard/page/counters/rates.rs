@@ -64,14 +64,14 @@ impl<'a> Rate<'a> {
                 figure
             }
             (RateFormat::Percent { of }, Some(amount)) => {
-                let span = format!(" {}", in_the_last(last_week.days));
+                let span = format!(" {}", in_the_last(context, last_week.days));
                 let mut figure = Figure::new(self.name(), amount);
                 figure.below.push(vec!["of ".into(), context.field_link(denominator, of), span.into()]);
                 figure
             }
             (RateFormat::Per { .. }, Some(amount)) => {
                 let value = format!("{amount} {}", self.format.relation());
-                Figure::new(self.name(), value).with_line(in_the_last(last_week.days))
+                Figure::new(self.name(), value).with_line(in_the_last(context, last_week.days))
             }
         };
 

@@ -56,7 +56,7 @@ pub(super) fn card(context: &Context<'_>, field: &Field, values: &[ValueRow]) ->
     let weeks = context.counters.labels(field)?;
     let has_baseline = weeks.baseline.is_some();
 
-    let mut note = format!("Each label's share of the events {}", in_the_last(weeks.last_week.days));
+    let mut note = format!("Each label's share of the events {}", in_the_last(context, weeks.last_week.days));
     let mut columns = vec![Column::Bar];
     match (context.group_names(), weeks.baseline_day) {
         ((Some(_), selected), Some(day)) if has_baseline => {

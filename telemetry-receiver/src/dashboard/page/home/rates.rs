@@ -49,7 +49,7 @@ pub(super) async fn card(
         rows.push(layout.row(context, counter, rate, line));
     }
 
-    let mut note = capitalized(&in_the_last(days));
+    let mut note = capitalized(&in_the_last(context, days));
     if has_lines {
         note += ". Lines show the daily rate.";
     }
