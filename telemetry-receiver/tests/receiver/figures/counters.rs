@@ -552,3 +552,28 @@ fn counters_of_gone_installations_name_their_days() {
     assert_contains(&page.figure("Daily total"), "average of the 7 days until 30 November");
     assert!(!page.text().contains("last 7 days"), "{}", page.text());
 }
+
+#[test]
+fn chart_says_that_it_omits_the_first_reports_that_the_headline_counts() {
+    let fields = json!([{ "path": "shop.setups", "type": "count", "accumulates": true }]);
+    let mut lines = shop_lines(1..=20, 1..=22, |_, _| ("1.0.0", json!({ "setups": 0 })));
+    lines.extend(shop_lines(21..=30, 1..=4, |_, days_ago| {
+        ("1.0.0", json!({ "setups": if days_ago == 4 { 7 } else { 0 } }))
+    }));
+
+    let page = with_lines(&fields, &[], lines).page("/fields/shop.setups");
+    assert_eq!(page.number("Daily total"), "10");
+    assert!(page.tooltips().iter().all(|tooltip| tooltip.ends_with("Daily total: 0")));
+    assert_contains(&page.text(), "The chart omits the first report of each new installation.");
+}
+
+#[test]
+fn distribution_does_not_call_a_weekly_report_a_daily_value() {
+    let fields = json!([{ "path": "shop.exports", "type": "count", "accumulates": true }]);
+    let lines = shop_lines(1..=20, [1, 8, 15], |_, _| ("1.0.0", json!({ "exports": 7 })));
+
+    assert_contains(
+        &with_lines(&fields, &[], lines).page("/fields/shop.exports").text(),
+        "by the most that they reported on one day in the last 7 days. A report can cover several days",
+    );
+}
