@@ -577,3 +577,23 @@ fn distribution_does_not_call_a_weekly_report_a_daily_value() {
         "by the most that they reported on one day in the last 7 days. A report can cover several days",
     );
 }
+
+#[test]
+fn users_have_no_percentage_if_the_product_omits_zeros() {
+    let fields = json!([{ "path": "shop.exports", "type": "count", "accumulates": true }]);
+    let lines = shop_lines(1..=100, 1..=2, |number, _| {
+        ("1.0.0", if number <= 25 { json!({ "exports": 1 }) } else { json!({}) })
+    });
+
+    let receiver = with_lines(&fields, &[], lines.clone());
+    let page = receiver.page("/fields/shop.exports");
+    assert_eq!(
+        page.figure("Installations with any"),
+        r#"25 | in the last 2 days | if your product omits zeros, add "default": 0 to get a share"#
+    );
+    assert!(!page.row("Distribution", "Any").contains('%'));
+    assert_eq!(receiver.page("/").row("Counters", "Exports reported by 25"), "25 | 25");
+
+    let public = with_lines(&fields, &["--public"], lines).page("/fields/shop.exports");
+    assert_eq!(public.figure("Installations with any"), "30 | in the last 2 days");
+}

@@ -14,6 +14,7 @@ use crate::dashboard::query::segment::Distribution;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::totals::Total;
 use crate::filter::GONE;
+use crate::values::ranges::Range;
 
 pub(super) const DAILY_TOTAL: &str = "Daily total";
 
@@ -150,6 +151,31 @@ pub(super) fn in_the_last(context: &Context<'_>, days: u64) -> String {
 /// Returns the page's last day if `_gone` has moved it to the start of the period.
 fn earlier_last_day(context: &Context<'_>) -> Option<String> {
     context.query.url.selection.has(GONE).then(|| long_day(context.query.timeline.last))
+}
+
+/// Returns whether nobody sent 0 for a counter in the last week, but some omitted it. Its users are then always all that
+/// report it, so their share says nothing.
+pub(super) fn lacks_zeros(context: &Context<'_>, field: &Field) -> bool {
+    let all = &context.comparison.all;
+    let (Some(scale), Some(values)) = (field.kind.scale(), all.distribution_of(field)) else { return false };
+
+    // An increase is missing if it is unknown, and no default can change that.
+    let is_reported_counter = field.is_counter() && !field.is_increase();
+    let is_omitted = context.audience().count(values.reporting) != context.audience().count(all.size());
+    is_reported_counter
+        && is_omitted
+        && field.derived_from.is_none()
+        && values.count(&RowFilter::range(field, Range::single(scale, 0))) == Some(0)
+}
+
+/// Builds the cell of the installations with a counter above 0, with their share unless that [says nothing](lacks_zeros).
+pub(super) fn users_cell(context: &Context<'_>, field: &Field, values: &Distribution<'_>) -> Cell {
+    let users = RowFilter::users(field);
+    let mut cell = context.share_cell(values.share(&users), Some(&users));
+    if lacks_zeros(context, field) {
+        cell.remove_share();
+    }
+    cell
 }
 
 /// Returns the column for the number of installations with a counter value above 0.

@@ -2,7 +2,7 @@
 
 use super::details::Details;
 use crate::catalogue::field::Kind;
-use crate::dashboard::audience::Share;
+use crate::dashboard::audience::{Audience, Share};
 use crate::dashboard::format::{DASH, TOTAL_DIGITS, Unit, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::rates::Rate;
@@ -25,12 +25,16 @@ pub(super) fn figures(context: &Context<'_>, details: &Details<'_>, distribution
     {
         let name = if field.kind == Kind::Flag { "Enabled" } else { "Installations with any" };
         let mut figure = Figure::new(name, context.count(users.count));
-        figure.beside = context.audience().share_text(users);
-        figures.push(if field.is_counter() {
-            figure.with_line(counters::span_of_users(context, field))
-        } else {
-            figure
-        });
+        if field.is_counter() {
+            figure = figure.with_line(counters::span_of_users(context, field));
+        }
+
+        if !counters::lacks_zeros(context, field) {
+            figure.beside = context.audience().share_text(users);
+        } else if context.audience() == Audience::Private {
+            figure = figure.with_line("if your product omits zeros, add \"default\": 0 to get a share");
+        }
+        figures.push(figure);
     }
 
     // Counters get no percentiles, because one report may cover a day and another a week.

@@ -8,12 +8,11 @@ use crate::catalogue::field::Field;
 use crate::dashboard::format::{capitalized, long_day, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::rates::{Rate, factor_cell};
-use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last, users_column};
+use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last, users_cell, users_column};
 use crate::dashboard::page::field::highlights;
 use crate::dashboard::page::{Card, Cell, Column, Name, Note, Row, Sparkline, Table, TableKind, Text};
 use crate::dashboard::query::by_version::Tables;
 use crate::dashboard::query::counters::rates::RateSums;
-use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::totals::Total;
 use crate::values::day::Day;
 
@@ -79,8 +78,7 @@ impl Layout<'_> {
             cells.push(factor_cell(baseline, now));
         }
 
-        let users = RowFilter::users(field);
-        cells.push(context.share_cell(counter.values.share(&users), Some(&users)));
+        cells.push(users_cell(context, field, &counter.values));
         cells.push(context.counters.total(field).map_or(Cell::UnknownNumber, |total| amount_cell(field, total.amount)));
 
         let note = self.note(context, field, rate);
