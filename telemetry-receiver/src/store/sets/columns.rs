@@ -28,6 +28,7 @@ pub(crate) struct StoredNumber {
 
 impl Column {
     /// Returns `None` if the row's installation lacks the field.
+    #[inline]
     pub(crate) fn get(&self, row: usize) -> Option<StoredNumber> {
         let code = self.codes.get(row)?.checked_sub(1 << DIGITS)?;
         self.values.get(code as usize).copied()
@@ -51,12 +52,15 @@ pub(crate) fn mark<'s>(installations: &[u32], sets: impl IntoIterator<Item = (u3
         }
 
         for (mark, members) in &mut remaining {
-            let start = members.partition_point(|member| *member < first);
-            let end = members.partition_point(|member| *member <= last);
-            for &member in &members[start..end] {
-                block_marks[place(member)] |= *mark;
+            let start = members.iter().take_while(|member| **member < first).count();
+            *members = &members[start..];
+
+            while let [member, later @ ..] = *members
+                && *member <= last
+            {
+                block_marks[place(*member)] |= *mark;
+                *members = later;
             }
-            *members = &members[end..];
         }
         marks.extend(block.iter().map(|&installation| block_marks[place(installation)]));
     }

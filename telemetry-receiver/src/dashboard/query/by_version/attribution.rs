@@ -1,7 +1,6 @@
 //! Determines which version each of a day's reports belongs to, and how many days it covers. No field affects that.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use croaring::Bitmap;
@@ -11,8 +10,7 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::totals::versions::{rows, version_path};
 use crate::policy::ACTIVE_DAYS;
-use crate::store::sets::{ALL, OLDEST, persistent, union};
-use crate::values::day::Day;
+use crate::store::sets::{ALL, FIRST, OLDEST, persistent, union};
 use crate::values::version::compare_ignoring_commit;
 
 /// The installations that reported on one day.
@@ -36,22 +34,20 @@ pub(super) struct VersionReports {
 /// A day's senders, keyed by the number of days (at most seven) since their previous report.
 pub(super) type Intervals = BTreeMap<u64, Bitmap>;
 
-/// Loads one day at a time, oldest first.
+/// Loads one day at a time.
 pub(super) struct Reader<'a> {
     query: &'a Query<'a>,
     attribution: Attribution,
-    /// Caches the senders of each day in the past week.
-    recent_senders: BTreeMap<Day, Bitmap>,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(query: &'a Query<'a>, attribution: Attribution) -> Self {
-        Self { query, attribution, recent_senders: BTreeMap::new() }
+        Self { query, attribution }
     }
 
-    pub(super) async fn read(&mut self, day: KnownDay) -> sqlx::Result<AttributedDay> {
-        let senders = self.senders(day).await?.clone();
-        let intervals = self.intervals(day.day(), &senders).await?;
+    pub(super) async fn read(&self, day: KnownDay) -> sqlx::Result<AttributedDay> {
+        let senders = self.query.stored_set(day, ALL, "").await?;
+        let intervals = self.intervals(day, &senders).await?;
 
         let versions = match self.attribution {
             Attribution::Unchanged => self.versions(day, &union(intervals.values())).await?,
@@ -60,27 +56,18 @@ impl<'a> Reader<'a> {
         Ok(AttributedDay { day, senders: senders.into(), intervals, versions })
     }
 
-    /// Loads the installations that reported on a day.
-    async fn senders(&mut self, day: KnownDay) -> sqlx::Result<&Bitmap> {
-        Ok(match self.recent_senders.entry(day.day()) {
-            Entry::Occupied(read) => read.into_mut(),
-            Entry::Vacant(unread) => {
-                unread.insert(self.query.stored_sets(day, &[ALL]).await?.installations(ALL).into_owned())
-            }
-        })
-    }
-
     /// Searches the preceding week for each sender's previous report.
-    async fn intervals(&mut self, day: Day, senders: &Bitmap) -> sqlx::Result<Intervals> {
-        self.recent_senders.retain(|earlier, _| *earlier >= day - ACTIVE_DAYS);
+    async fn intervals(&self, day: KnownDay, senders: &Bitmap) -> sqlx::Result<Intervals> {
+        // Without the first reports, the search can end once all others are found.
+        let mut remaining = persistent(senders) - self.query.stored_set(day, FIRST, "").await?;
+        let day = day.day();
 
         let mut intervals = Intervals::new();
-        let mut remaining = persistent(senders);
         for earlier in self.query.days.among(day - ACTIVE_DAYS..=day - 1).into_iter().rev() {
             if remaining.is_empty() {
                 break;
             }
-            let found = &remaining & self.senders(earlier).await?;
+            let found = &remaining & &*self.query.stored_sets(earlier, &[ALL]).await?.installations(ALL);
             remaining -= &found;
             intervals.insert((day - earlier.day()).unsigned_abs(), found);
         }

@@ -262,7 +262,7 @@ async fn add_up<'c>(
     sample: &Sample,
     attribution: Attribution,
 ) -> sqlx::Result<(Census, Vec<Tally<'c>>)> {
-    let mut reader = Reader::new(query, attribution);
+    let reader = Reader::new(query, attribution);
     let mut census = Census::default();
     let mut tallies: Vec<_> = counters.iter().map(|counter| Tally::new(query, measure, counter)).collect();
     let mut recent = BTreeMap::<Day, ReportDay>::new();

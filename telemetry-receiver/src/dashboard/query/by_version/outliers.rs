@@ -55,6 +55,7 @@ impl Outliers {
         highest.outliers()
     }
 
+    #[inline]
     pub(super) fn contains(&self, report: &Report) -> bool {
         self.reports.iter().any(|outlier| outlier.installation == report.installation)
     }
@@ -87,6 +88,7 @@ impl Outliers {
 }
 
 impl Highest {
+    #[inline]
     pub(super) fn add(&mut self, report: Report) {
         self.count += 1;
         self.sums += report.quotient().unwrap_or_default();

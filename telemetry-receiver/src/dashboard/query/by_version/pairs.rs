@@ -39,6 +39,7 @@ impl Pair {
     ///
     /// 10 of 1,000 and 30 of 3,000 both become 7.5 of 750. If only one report has a denominator, the other one keeps its
     /// events and this one loses them, so a release that only fails shows as a rise.
+    #[inline]
     pub(super) fn scaled(self) -> Self {
         let (Some(before), Some(after)) = (self.before.denominator, self.after.denominator) else { return self };
 
@@ -52,6 +53,7 @@ impl Pair {
 }
 
 impl Sums {
+    #[inline]
     pub(super) fn add(&mut self, report: &Report) {
         self.value += report.value;
         self.days += report.days;
@@ -77,6 +79,7 @@ impl Sums {
 }
 
 impl PairSums {
+    #[inline]
     pub(super) fn add(&mut self, pair: &Pair) {
         let Pair { before, after } = &pair.scaled();
         self.before.add(before);

@@ -72,6 +72,7 @@ pub(super) struct Reports {
 
 impl Report {
     /// Returns `None` unless the field is a rate.
+    #[inline]
     pub(super) fn quotient(&self) -> Option<Quotient> {
         Some(Quotient { events: self.value, denominator: self.denominator? })
     }
@@ -133,6 +134,7 @@ impl ReportDay {
 
 impl Rows {
     /// Returns the index of a row's version.
+    #[inline]
     pub(super) fn version(&self, row: usize) -> usize {
         (self.marks[row] >> DAY_BITS) as usize
     }
@@ -178,6 +180,7 @@ impl Rows {
 
 impl Reports {
     /// Returns a row's report. A missing counter is 0, and a report without a predecessor stands for one day.
+    #[inline]
     pub(super) fn get(&self, row: usize) -> Report {
         let value = self.values.get(row).unwrap_or_default();
         Report {
@@ -190,6 +193,7 @@ impl Reports {
     }
 
     /// Like [`Self::get`], but returns `None` for an [isolated outlier](isolated_outliers).
+    #[inline]
     pub(super) fn ordinary(&self, row: usize) -> Option<Report> {
         Some(self.get(row)).filter(|report| !self.isolated_outliers.contains(report))
     }

@@ -31,6 +31,8 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
     stored_sum: Option<StoredSum>,
     /// The sets loaded so far.
     sets: Sets,
+    /// The senders that were last summed from `sets`, and their sum. A total, its rate and its labels ask for the same.
+    last_sum: Option<(Bitmap, f64)>,
 }
 
 impl<'a> CounterDay<'a> {
@@ -59,8 +61,16 @@ impl<'a> CounterDay<'a> {
         reported: &Arc<Bitmap>,
     ) -> sqlx::Result<Self> {
         let reported = Arc::clone(reported);
-        let mut opened =
-            Self { query, counter, day, reported, overflows: Bitmap::new(), stored_sum: None, sets: Sets::default() };
+        let mut opened = Self {
+            query,
+            counter,
+            day,
+            reported,
+            overflows: Bitmap::new(),
+            stored_sum: None,
+            sets: Sets::default(),
+            last_sum: None,
+        };
         let Some(scale) = counter.kind.scale().filter(|_| counter.is_counter()) else { return Ok(opened) };
 
         opened.stored_sum = query.stored_sums(day, &[&counter.path]).await?.into_values().next();
@@ -115,7 +125,15 @@ impl<'a> CounterDay<'a> {
             return Ok(sum);
         }
 
-        Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
+        if let Some((summed, sum)) = &self.last_sum
+            && *summed == *senders
+        {
+            return Ok(*sum);
+        }
+
+        let sum = Numbers::new(self.numbers().await?, path, scale).sum(&senders);
+        self.last_sum = Some((senders.into_owned(), sum));
+        Ok(sum)
     }
 
     /// Sums each label over `senders`. Returns `None` unless this counter is the sum of a field's labels.

@@ -15,6 +15,7 @@ use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::totals::versions::{rows, version_path};
 use crate::store::sets::{ALL, OLDEST, REPORTS, Sets, persistent, union};
 use crate::values::day::WEEK;
+use crate::values::fields::ANY;
 use crate::values::version::{compare_ignoring_commit, without_build_metadata};
 
 /// Stands for the reports without a version, which are treated like one more version.
@@ -51,7 +52,7 @@ impl Rollouts {
             return Ok(rollouts);
         }
 
-        for day in searched_days(query) {
+        for day in searched_days(query).into_iter().rev() {
             rollouts.add_day(query, day).await?;
         }
         Ok(rollouts)
@@ -85,20 +86,29 @@ impl Rollouts {
         let path = version_path(query);
         let sets = query.stored_sets(day, &[ALL, path, OLDEST]).await?;
         let reported = sets.installations(ALL);
-        let [newest, oldest] = [path, OLDEST].map(|path| by_version(&sets, path, &reported));
-        self.versions.extend(newest.keys().chain(oldest.keys()).cloned());
 
-        let is_undecided = |senders: &BTreeSet<String>| newest.keys().any(|version| !senders.contains(version));
-        let undecided: Vec<_> = self.senders.iter_mut().filter(|(_, senders)| is_undecided(senders)).collect();
-        if undecided.is_empty() {
+        // Most versions have sent every counter on the first day that is searched, and need no further look.
+        let is_undecided = |version: &str| self.senders.values().any(|senders| !senders.contains(version));
+        let [newest, oldest] = [path, OLDEST].map(|path| by_version(&sets, path, &reported, is_undecided));
+        self.versions.extend(newest.keys().chain(oldest.keys()).cloned());
+        if newest.is_empty() {
             return Ok(());
         }
 
-        let mixed = with_several_versions(query, day, &newest, &oldest).await?;
-        for (counter, senders) in undecided {
-            let with_counter = &*query.stored_sets(day, &[counter]).await?.installations(counter) - &mixed;
-            let versions = newest.iter().filter(|(_, installations)| installations.intersect(&with_counter));
-            senders.extend(versions.map(|(version, _)| version.clone()));
+        let mixed = with_several_versions(query, day, &sets, &union(newest.values())).await?;
+        for (counter, senders) in &mut self.senders {
+            let undecided: Vec<_> = newest.iter().filter(|(version, _)| !senders.contains(*version)).collect();
+            if undecided.is_empty() {
+                continue;
+            }
+
+            let values = query.stored_sets(day, &[counter]).await?;
+            for (version, installations) in undecided {
+                let certain = installations - &mixed;
+                if values.values(counter).any(|(_, with_value)| with_value.intersect(&certain)) {
+                    senders.insert(version.clone());
+                }
+            }
         }
         Ok(())
     }
@@ -124,10 +134,8 @@ pub(super) async fn running(
 
     let path = version_path(query);
     let sets = query.stored_sets(day, &[path, OLDEST]).await?;
-    for (version, installations) in [path, OLDEST].into_iter().flat_map(|path| by_version(&sets, path, senders)) {
-        if versions.contains(version.as_str()) {
-            running |= installations;
-        }
+    for path in [path, OLDEST] {
+        running |= &*union(by_version(&sets, path, senders, |version| versions.contains(version)).values());
     }
     Ok(running)
 }
@@ -143,45 +151,53 @@ fn searched_days(query: &Query<'_>) -> Vec<KnownDay> {
     days
 }
 
-/// Returns the installations whose reports of one day may come from several versions. The day of a rollback can have
-/// the newer version's counter, and the older version's number.
+/// Returns those of a day's `senders` whose reports may come from several versions. The day of a rollback can have the
+/// newer version's counter, and the older version's number. `versions` has the sets of both version fields.
 async fn with_several_versions(
     query: &Query<'_>,
     day: KnownDay,
-    newest: &BTreeMap<String, Bitmap>,
-    oldest: &BTreeMap<String, Bitmap>,
+    versions: &Sets,
+    senders: &Bitmap,
 ) -> sqlx::Result<Bitmap> {
     let reports = query.stored_sets(day, &[REPORTS]).await?;
     let several = reports.values(REPORTS).filter(|(count, _)| *count != "1").map(|(_, installations)| installations);
-    let several = &*union(several) & &*union(newest.values());
+    let several = &*union(several) & senders;
     if several.is_empty() {
         return Ok(several);
     }
 
+    let path = version_path(query);
+    let [newest, oldest] = [path, OLDEST].map(|path| by_version(versions, path, &several, |_| true));
+
     // Values carry forward between reports, so the previous day holds the version of the previous report.
     let mut previous = BTreeMap::new();
     if let Some(day_before) = query.days.get(day.day() - 1) {
-        let path = version_path(query);
-        previous = by_version(&query.stored_sets(day_before, &[path]).await?, path, &persistent(&several));
+        previous = by_version(&query.stored_sets(day_before, &[path]).await?, path, &persistent(&several), |_| true);
     }
 
     let mut mixed = Bitmap::new();
     for (version, installations) in oldest.iter().chain(&previous).filter(|(version, _)| *version != NO_VERSION) {
         mixed |= newest.get(version).map_or_else(|| installations.clone(), |same| installations - same);
     }
-    Ok(mixed & several)
+    Ok(mixed)
 }
 
-/// Groups these installations by a version field. Versions without any of them are left out.
-fn by_version(sets: &Sets, path: &str, installations: &Bitmap) -> BTreeMap<String, Bitmap> {
+/// Groups these installations by a version field. Only the wanted versions that any of them runs are included.
+fn by_version(
+    sets: &Sets,
+    path: &str,
+    installations: &Bitmap,
+    is_wanted: impl Fn(&str) -> bool,
+) -> BTreeMap<String, Bitmap> {
     let mut groups = BTreeMap::new();
-    for (version, row) in rows(sets, path) {
+    for (version, row) in rows(sets, path).into_iter().filter(|(version, _)| is_wanted(version)) {
         groups.insert(version, &*union(row.into_values()) & installations);
     }
 
     // If the releases are labels, no installation has an oldest node.
-    if path != OLDEST {
-        groups.insert(NO_VERSION.to_owned(), installations - &*union(groups.values()));
+    if path != OLDEST && is_wanted(NO_VERSION) {
+        let with_version = union(sets.values(path).filter(|(version, _)| *version != ANY).map(|(_, set)| set));
+        groups.insert(NO_VERSION.to_owned(), installations - &*with_version);
     }
     groups.retain(|_, installations| !installations.is_empty());
     groups

@@ -67,8 +67,6 @@ impl Comparison {
 
     /// Adds derived sets to both `selected` and `all`.
     pub(in crate::dashboard::query) fn add_to_last_day(&mut self, sets: Sets) {
-        // Drop the second `Arc` first, or `Arc::make_mut` would clone all of the day's sets.
-        self.all.clear();
         self.selected.add_sets(sets);
         self.all = self.selected.all();
     }

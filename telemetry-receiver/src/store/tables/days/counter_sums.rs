@@ -46,9 +46,7 @@ pub(crate) struct StoredSum {
 impl StoredSum {
     /// Returns whether `senders`, a subset of `reported`, include every installation in the amount.
     pub(crate) fn is_part_of(&self, senders: &Bitmap, reported: &Bitmap) -> bool {
-        // The sizes rule out most filters at no cost.
-        senders.cardinality() + self.others.cardinality() >= reported.cardinality()
-            && (reported - senders).is_subset(&self.others)
+        senders.or_cardinality(&self.others) == reported.cardinality()
     }
 
     /// Sums the values of `senders`, a subset of `reported`. Returns `None` if it omits an installation in `amount`.
