@@ -1,10 +1,12 @@
 //! Parses and formats the query string: the period, the filters, the baseline and a download's table.
 
-use std::fmt;
+use std::collections::BTreeSet;
+use std::{fmt, iter};
 
 use crate::catalogue::Catalogue;
 use crate::filter::{
-    AGAINST, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, is_comparison, is_ignored,
+    AGAINST, Condition, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, field_of_sets,
+    is_comparison, is_ignored,
 };
 use crate::values::day::{Day, WEEK};
 
@@ -26,6 +28,9 @@ pub(super) const FIELD_TABLES: [FieldTable; 6] = [
     FieldTable::RETENTION,
     FieldTable::BY_RELEASE,
 ];
+
+/// The most counters that a filter can have. Each costs up to a week of sets for every day of a chart.
+const MAX_FILTERED_COUNTERS: usize = 8;
 
 /// Tracking parameters that other sites add to links. Unlike `utm_*`, they are ignored only if no field has that name.
 const TRACKING: [&str; 5] = ["fbclid", "gclid", "mc_cid", "mc_eid", "ref"];
@@ -111,6 +116,12 @@ impl UrlParameters {
         }
 
         let selection = Selection::read(filters, catalogue).map_err(|cause| format!("Invalid filter: {cause}"))?;
+        let counters = counters_in(&selection, catalogue);
+        if counters > MAX_FILTERED_COUNTERS {
+            return Err(format!(
+                "Invalid filter: it has {counters} counters, but the limit is {MAX_FILTERED_COUNTERS}"
+            ));
+        }
         Ok(Self { period, selection, compares_with_start })
     }
 
@@ -135,6 +146,15 @@ impl UrlParameters {
         change(&mut changed);
         changed
     }
+}
+
+/// Counts the different counters in a filter, including those inside `_ever` and the other history groups.
+fn counters_in(selection: &Selection, catalogue: &Catalogue) -> usize {
+    let nested: Vec<_> = HISTORY_GROUPS.into_iter().flat_map(|group| selection.nested(group, catalogue)).collect();
+    let conditions = iter::once(selection).chain(&nested).flat_map(Selection::conditions);
+
+    let fields = conditions.flat_map(Condition::fields).filter_map(|path| field_of_sets(catalogue, path));
+    fields.filter(|field| field.is_counter()).map(|counter| &counter.path).collect::<BTreeSet<_>>().len()
 }
 
 /// Writes the query string, which is a relative link and so also works behind a proxy.

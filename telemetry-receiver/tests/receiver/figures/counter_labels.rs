@@ -117,6 +117,21 @@ fn shares_by_version_have_columns_for_the_twelve_largest_labels() {
 }
 
 #[test]
+fn filter_is_limited_to_eight_counters() {
+    let labels = ["a", "b", "c", "d", "e", "f", "g", "h", "i"];
+    let receiver = with_lines(&fields_with(&labels), &[], upgrade(&json!({ "searches": { "a": 1 } }), &json!({})));
+
+    for parameter in ["_week", "_never"] {
+        let filters = labels.map(|label| format!("{parameter}=shop.searches%5B{label}%5D:1.."));
+        assert_eq!(receiver.get(&format!("/?{}", filters[..8].join("&"))).status, 200);
+
+        let refused = receiver.get(&format!("/?{}", filters.join("&")));
+        assert_eq!(refused.status, 400);
+        assert_contains(&refused.body, "it has 9 counters, but the limit is 8");
+    }
+}
+
+#[test]
 fn listed_labels_keep_their_order() {
     let order = ["250ms", "1s", "10s"];
     let lines = shop_lines(1..=30, 1..=15, |number, _| {
