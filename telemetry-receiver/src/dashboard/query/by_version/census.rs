@@ -8,6 +8,7 @@ use super::reports::Rows;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::segment::Members;
+use crate::store::sets::mask::Mask;
 use crate::store::sets::{ACTIVE, ONE_DAY, persistent};
 use crate::values::day::Day;
 
@@ -39,7 +40,7 @@ impl Census {
     pub(super) fn record_versions_with_field(&mut self, measure: &Measure, rows: &Rows) {
         for version in &rows.versions {
             // The reports that a rate with `per` leaves out have no rows.
-            if measure.per.is_some() || version.installations.intersect(&rows.with_field) {
+            if measure.per.is_some() || rows.with_field.contains(&version.sort_key) {
                 self.with_field.insert(version.sort_key.clone());
             }
         }
@@ -55,8 +56,9 @@ impl Census {
             self.overflow_days.insert(rows.day);
         }
 
+        let selected = Mask::new(&selected.installations);
         for version in &rows.versions {
-            let senders = &version.installations & &selected.installations;
+            let senders = selected.apply(&version.installations);
             if senders.is_empty() {
                 continue;
             }

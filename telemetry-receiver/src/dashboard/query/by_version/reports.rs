@@ -1,5 +1,6 @@
 //! Reads one day's reports into plain rows, so that the comparison can loop over them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use croaring::Bitmap;
@@ -48,10 +49,10 @@ pub(super) struct Rows {
     pub(super) with_predecessor: Bitmap,
     /// The senders whose value or denominator is an integer overflow. Their reports have no rows.
     pub(super) overflows: Bitmap,
-    /// The installations that have the field, including those that didn't report on the day.
-    pub(super) with_field: Bitmap,
     /// The reports of each version, the oldest version first.
     pub(super) versions: Vec<VersionReports>,
+    /// The sort keys of the versions that sent the field.
+    pub(super) with_field: BTreeSet<String>,
     /// The reports of all versions.
     pub(super) attributed: Bitmap,
     /// The installation of each row, in ascending order.
@@ -100,8 +101,7 @@ impl ReportDay {
             left_out = LeftOut::read(measure, &mut total, per).await?;
         }
 
-        let with_field = total.ranges().await?.installations(&measure.counter.path).into_owned();
-        let rows = Arc::new(Rows::new(attributed, &measure.counter, with_field, overflows, &left_out.all));
+        let rows = Arc::new(Rows::new(attributed, &measure.counter, total.ranges().await?, overflows, &left_out.all));
 
         let column = |sets: &Sets, field: &Field| {
             Arc::new(
@@ -139,13 +139,13 @@ impl Rows {
         (self.marks[row] >> DAY_BITS) as usize
     }
 
-    fn new(day: AttributedDay, field: &Field, with_field: Bitmap, overflows: Bitmap, left_out: &Bitmap) -> Self {
+    fn new(day: AttributedDay, field: &Field, buckets: &Sets, overflows: Bitmap, left_out: &Bitmap) -> Self {
         let AttributedDay { day, senders: reported, mut intervals, mut versions } = day;
 
         // Products omit counters that are 0, but a missing gauge or increase is unknown.
         let mut senders = &*reported - left_out;
         if !field.is_counter() || field.is_increase() {
-            senders &= &with_field;
+            senders &= &*buckets.installations(&field.path);
         }
         if !field.is_counter() {
             intervals = [(1, senders.clone())].into();
@@ -162,6 +162,11 @@ impl Rows {
         let version_marks = (0..).zip(&versions).map(|(index, version)| (index << DAY_BITS, &version.installations));
         let day_marks = intervals.iter().map(|(days, senders)| (*days as u32, senders));
         let marks = mark(&installations, version_marks.chain(day_marks));
+
+        let is_sent_by = |version: &&VersionReports| {
+            buckets.values(&field.path).any(|(_, set)| set.intersect(&version.installations))
+        };
+        let with_field = versions.iter().filter(is_sent_by).map(|version| version.sort_key.clone()).collect();
 
         let with_predecessor = union(intervals.values()).into_owned();
         Self {

@@ -23,8 +23,9 @@ use crate::catalogue::field::Field;
 use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
+use crate::dashboard::query::known_days::week_until;
 use crate::dashboard::query::segment::Segment;
-use crate::filter::week_of;
+use crate::store::sets::persistent;
 
 /// An outlier of a rate has at least this many times the rate of the others.
 const OUTLIER_FACTOR: f64 = 4.0;
@@ -85,21 +86,30 @@ impl RateSums {
     }
 
     /// Loads how many of the included installations sent the `denominator` in the last week. `selected` is the last day's
-    /// segment. Returns `None` if that week is unknown.
+    /// segment. Returns `None` if none did.
     pub(crate) async fn share_with(
         &self,
         query: &Query<'_>,
         denominator: &Field,
         selected: &Segment,
     ) -> sqlx::Result<Option<Share>> {
-        let (Some(last), Some(members)) = (query.days.get(query.timeline.last), selected.members()) else {
-            return Ok(None);
-        };
-        let week = query.week(&denominator.path, last).await?;
-
+        let Some(members) = selected.members() else { return Ok(None) };
         let included = &self.installations & &members.installations;
-        let count = week.installations(&week_of(&denominator.path)).and_cardinality(&included);
-        Ok((count > 0).then(|| Share { count, of: included.cardinality() }))
+
+        // Values carry forward, so the last day usually has everyone. Only it has those without a persistent identifier.
+        let last = query.timeline.last;
+        let mut lacking = included.clone();
+        for day in query.days.among(week_until(last)).into_iter().rev() {
+            let sets = query.stored_sets(day, &[&denominator.path]).await?;
+            let with_value = sets.installations(&denominator.path);
+            lacking -= if day.day() == last { with_value.into_owned() } else { persistent(&with_value) };
+            if lacking.is_empty() {
+                break;
+            }
+        }
+
+        let of = included.cardinality();
+        Ok(Some(Share { count: of - lacking.cardinality(), of }).filter(|share| share.count > 0))
     }
 
     pub(super) fn add(&mut self, other: Self) {

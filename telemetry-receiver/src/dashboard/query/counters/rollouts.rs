@@ -12,7 +12,7 @@ use crate::catalogue::field::Field;
 use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
-use crate::dashboard::query::totals::versions::{rows, version_path};
+use crate::dashboard::query::totals::versions::{rows, sort_key, version_path};
 use crate::store::sets::{ALL, OLDEST, REPORTS, Sets, persistent, union};
 use crate::values::day::WEEK;
 use crate::values::fields::ANY;
@@ -52,8 +52,28 @@ impl Rollouts {
             return Ok(rollouts);
         }
 
-        for day in searched_days(query).into_iter().rev() {
-            rollouts.add_day(query, day).await?;
+        let days = searched_days(query);
+        let Some(first) = days.first() else { return Ok(rollouts) };
+        let fields = [version_path(query), OLDEST];
+        let mut versions =
+            query.snapshot.lock().await.values_by_day(first.day()..=query.timeline.last, &fields).await?;
+
+        // Most versions have sent every counter on the first day that is searched, so most days need no sets.
+        for day in days.into_iter().rev() {
+            let mut of_day = versions.remove(&day.day()).unwrap_or_default();
+            if of_day.is_empty() || query.timeline.totals_of(day.day()).iter().any(|count| count.release == NO_VERSION)
+            {
+                of_day.insert(NO_VERSION.to_owned());
+            }
+
+            let undecided: BTreeSet<_> = of_day
+                .iter()
+                .map(|version| sort_key(version))
+                .filter(|version| rollouts.is_undecided(version))
+                .collect();
+            if !undecided.is_empty() {
+                rollouts.add_day(query, day, &undecided).await?;
+            }
         }
         Ok(rollouts)
     }
@@ -82,13 +102,18 @@ impl Rollouts {
         LeftOutVersions { without_counter, without_denominator }
     }
 
-    async fn add_day(&mut self, query: &Query<'_>, day: KnownDay) -> sqlx::Result<()> {
+    /// Returns whether a version has yet to be seen with any of the counters.
+    fn is_undecided(&self, version: &str) -> bool {
+        self.senders.values().any(|senders| !senders.contains(version))
+    }
+
+    /// Records which of the `undecided` versions reported on a day, and which counters they sent.
+    async fn add_day(&mut self, query: &Query<'_>, day: KnownDay, undecided: &BTreeSet<String>) -> sqlx::Result<()> {
         let path = version_path(query);
         let sets = query.stored_sets(day, &[ALL, path, OLDEST]).await?;
         let reported = sets.installations(ALL);
 
-        // Most versions have sent every counter on the first day that is searched, and need no further look.
-        let is_undecided = |version: &str| self.senders.values().any(|senders| !senders.contains(version));
+        let is_undecided = |version: &str| undecided.contains(version);
         let [newest, oldest] = [path, OLDEST].map(|path| by_version(&sets, path, &reported, is_undecided));
         self.versions.extend(newest.keys().chain(oldest.keys()).cloned());
         if newest.is_empty() {
@@ -97,13 +122,13 @@ impl Rollouts {
 
         let mixed = with_several_versions(query, day, &sets, &union(newest.values())).await?;
         for (counter, senders) in &mut self.senders {
-            let undecided: Vec<_> = newest.iter().filter(|(version, _)| !senders.contains(*version)).collect();
-            if undecided.is_empty() {
+            let without: Vec<_> = newest.iter().filter(|(version, _)| !senders.contains(*version)).collect();
+            if without.is_empty() {
                 continue;
             }
 
             let values = query.stored_sets(day, &[counter]).await?;
-            for (version, installations) in undecided {
+            for (version, installations) in without {
                 let certain = installations - &mixed;
                 if values.values(counter).any(|(_, with_value)| with_value.intersect(&certain)) {
                     senders.insert(version.clone());

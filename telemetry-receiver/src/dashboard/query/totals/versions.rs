@@ -30,6 +30,6 @@ pub(in crate::dashboard::query) fn rows<'s>(
 }
 
 /// Returns a version's sort key. Its development builds share one, so a newer nightly build isn't an upgrade.
-fn sort_key(version: &str) -> String {
+pub(in crate::dashboard::query) fn sort_key(version: &str) -> String {
     development_build_of(version).map_or_else(|| version.to_owned(), |numbers| format!("{numbers}-dev"))
 }

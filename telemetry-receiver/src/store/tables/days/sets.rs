@@ -92,6 +92,27 @@ impl Transaction {
         Ok(by_day)
     }
 
+    /// Loads the values that these fields have on each day of a range. The database doesn't read the sets for this.
+    pub(crate) async fn values_by_day(
+        &mut self,
+        days: RangeInclusive<Day>,
+        fields: &[&str],
+    ) -> sqlx::Result<BTreeMap<Day, BTreeSet<String>>> {
+        let query = format!(
+            "SELECT sets.day, value FROM telemetry_day AS days CROSS JOIN telemetry_set AS sets
+            WHERE days.day BETWEEN $1 AND $2 AND sets.day = days.day {}",
+            field_condition(3, fields)?
+        );
+        let rows: Vec<(Day, String)> =
+            self.fetch(AssertSqlSafe(query), parameters(&[*days.start(), *days.end()], fields)).await?;
+
+        let mut by_day = BTreeMap::<_, BTreeSet<_>>::new();
+        for (day, value) in rows {
+            by_day.entry(day).or_default().insert(value);
+        }
+        Ok(by_day)
+    }
+
     /// Loads the days that have a set for this field, oldest first. A day can be filtered if it has an
     /// [`ACTIVE`](crate::store::sets::ACTIVE) set.
     pub(crate) async fn days_with(&mut self, field: &str) -> sqlx::Result<Vec<Day>> {
