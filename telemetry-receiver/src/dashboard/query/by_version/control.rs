@@ -3,7 +3,7 @@
 use super::highlight::Moves;
 use super::outliers::Highest;
 use super::pairing::PairedDays;
-use super::pairs::PairSums;
+use super::pairs::{Pair, PairSums};
 
 /// The group covers most of the fleet, so it is summed once for each version. A row then adds up the other versions.
 pub(super) struct ControlGroup {
@@ -22,31 +22,22 @@ struct Part {
 }
 
 impl ControlGroup {
+    /// These installations didn't upgrade, so their outliers can't be due to a regression and are all excluded.
     pub(super) fn new(days: PairedDays<'_>) -> Self {
-        let stayed = &days.pairing.stayed;
-
-        // These installations didn't upgrade, so their outliers can't be due to a regression and are all excluded.
         let mut before = Highest::default();
         let mut after = Highest::default();
-        for pair in stayed.iter().flatten().filter_map(|row| days.pair(*row)) {
+        let all = Self::sum(days, |pair| {
             before.add(pair.before);
             after.add(pair.after);
-        }
-        let [before, after] = [before, after].map(Highest::outliers);
+            true
+        });
 
-        let mut parts = Vec::new();
-        for (version, rows) in stayed.iter().enumerate().filter(|(_, rows)| !rows.is_empty()) {
-            let mut part = Part { version, ..Part::default() };
-            for pair in rows.iter().filter_map(|row| days.pair(*row)) {
-                if !before.contains(&pair.before) && !after.contains(&pair.after) {
-                    part.pairs += 1;
-                    part.sums.add(&pair);
-                    part.moves.count(&pair);
-                }
-            }
-            parts.push(part);
+        // Most days have no outliers, and need no second pass.
+        let [before, after] = [before, after].map(Highest::outliers);
+        if before.is_empty() && after.is_empty() {
+            return all;
         }
-        Self { parts }
+        Self::sum(days, |pair| !before.contains(&pair.before) && !after.contains(&pair.after))
     }
 
     /// Returns how many of the group's installations moved to another bucket.
@@ -72,5 +63,24 @@ impl ControlGroup {
         if pairs > 0 {
             sums.add_weighted(&of_day, upgrades as f64 / pairs as f64);
         }
+    }
+
+    /// Sums the pairs for which `include` returns `true`.
+    fn sum(days: PairedDays<'_>, mut include: impl FnMut(&Pair) -> bool) -> Self {
+        let mut parts = Vec::new();
+        for (version, rows) in days.pairing.stayed.iter().enumerate().filter(|(_, rows)| !rows.is_empty()) {
+            let mut part = Part { version, ..Part::default() };
+            for &row in rows {
+                if let Some(pair) = days.pair(row)
+                    && include(&pair)
+                {
+                    part.pairs += 1;
+                    part.sums.add(&pair);
+                    part.moves.count(&pair);
+                }
+            }
+            parts.push(part);
+        }
+        Self { parts }
     }
 }

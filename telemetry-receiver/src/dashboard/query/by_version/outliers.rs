@@ -55,6 +55,10 @@ impl Outliers {
         highest.outliers()
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.reports.is_empty()
+    }
+
     #[inline]
     pub(super) fn contains(&self, report: &Report) -> bool {
         self.reports.iter().any(|outlier| outlier.installation == report.installation)

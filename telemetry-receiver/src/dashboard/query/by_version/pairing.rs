@@ -87,13 +87,13 @@ impl Pairing {
 
 impl PairedDays<'_> {
     /// Returns the earlier report of a row's installation, unless it has none or that is an isolated outlier.
-    #[inline]
+    #[inline(always)]
     pub(super) fn earlier_report(self, row: u32) -> Option<Report> {
         self.earlier.ordinary(self.pairing.earlier_row(row)?)
     }
 
     /// Returns both reports of a row's installation, unless either is an isolated outlier.
-    #[inline]
+    #[inline(always)]
     pub(super) fn pair(self, row: u32) -> Option<Pair> {
         Some(Pair { before: self.earlier_report(row)?, after: self.later.ordinary(row as usize)? })
     }

@@ -185,7 +185,7 @@ impl Rows {
 
 impl Reports {
     /// Returns a row's report. A missing counter is 0, and a report without a predecessor stands for one day.
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&self, row: usize) -> Report {
         let value = self.values.get(row).unwrap_or_default();
         Report {
@@ -198,9 +198,10 @@ impl Reports {
     }
 
     /// Like [`Self::get`], but returns `None` for an [isolated outlier](isolated_outliers).
-    #[inline]
+    #[inline(always)]
     pub(super) fn ordinary(&self, row: usize) -> Option<Report> {
-        Some(self.get(row)).filter(|report| !self.isolated_outliers.contains(report))
+        let report = self.get(row);
+        if self.isolated_outliers.contains(&report) { None } else { Some(report) }
     }
 
     /// Iterates over the reports of the whole fleet.
