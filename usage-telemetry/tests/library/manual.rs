@@ -10,6 +10,7 @@ use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 const SOURCES: &[&str] = &[
     "src/lib.rs",
     "tests/extending.rs",
+    "tests/library/manual.rs",
     "tests/library/transparency.rs",
     "../telemetry-page/tests/page.rs",
     "../examples/channel/src/lib.rs",
@@ -42,6 +43,17 @@ const TRAIT_SOURCES: &[&str] = &["../telemetry-core/src/provider.rs", "../teleme
 struct Imports {
     /// Files imported.
     files: Counter,
+}
+
+/// The work that runs in the background.
+#[derive(Section)]
+#[section(reason = "Shows whether a release makes jobs slower")]
+struct Background {
+    /// Jobs that have ended.
+    jobs: Counter,
+    /// The time that these jobs took.
+    #[section(unit = "ms", per = "jobs")]
+    duration: Counter,
 }
 
 #[test]
@@ -86,6 +98,19 @@ fn counter_example_output_matches_the_manual() {
     let preview = orbit(&parent.path().join("data")).counters(&IMPORTS).preview().unwrap();
 
     outputs("docs/library/embedding.md")[1].check_output(preview.report().text()).unwrap();
+}
+
+#[test]
+fn duration_example_is_a_rate_in_milliseconds() {
+    static BACKGROUND: Background = Background::new();
+
+    let parent = tempfile::tempdir().unwrap();
+    let catalogue = orbit(&parent.path().join("data")).counters(&BACKGROUND).catalogue().json();
+    let fields: Vec<serde_json::Value> = serde_json::from_str(&catalogue).unwrap();
+
+    let duration = fields.iter().find(|field| field["path"] == "background.duration").unwrap();
+    assert_eq!(duration["unit"], "ms");
+    assert_eq!(duration["per"], "background.jobs");
 }
 
 /// Returns a builder for the manual's example server, which uses only the default features.
