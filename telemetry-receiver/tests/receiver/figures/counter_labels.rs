@@ -506,3 +506,14 @@ fn public_dashboard_shows_no_events_and_has_no_page_for_a_label() {
     assert_eq!(receiver.get(PAGE_OF_SLOW).status, 404);
     assert_eq!(receiver.get("/api/v1/fields/shop.searches%5Bslow%5D.csv").status, 404);
 }
+
+#[test]
+fn only_the_page_of_a_field_with_labels_has_their_shares() {
+    let shop = json!({ "orders": 100, "searches": { "fast": 15, "slow": 5 } });
+    let receiver = with_lines(&fields(), &[], upgrade(&shop, &shop));
+
+    assert_eq!(receiver.page(PAGE).rows(SHARES).len(), 2);
+    for page in ["/fields/shop.orders", PAGE_OF_SLOW] {
+        assert_eq!(receiver.page(page).rows(SHARES), [""; 0], "{page}");
+    }
+}
