@@ -517,3 +517,13 @@ fn only_the_page_of_a_field_with_labels_has_their_shares() {
         assert_eq!(receiver.page(page).rows(SHARES), [""; 0], "{page}");
     }
 }
+
+#[test]
+fn overview_shows_the_labels_with_the_most_events() {
+    let labels = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "large"];
+    let events = labels.map(|label| (label.to_owned(), json!(if label == "large" { 900 } else { 1 })));
+    let shop = json!({ "searches": Value::Object(events.into_iter().collect()) });
+    let page = with_lines(&fields_with(&labels), &[], upgrade(&shop, &shop)).page("/");
+
+    assert_eq!(page.texts(".stacks details tbody th"), ["h", "i", "j", "k"]);
+}

@@ -6,7 +6,7 @@ pub(super) mod rates;
 use self::label_events::{LabelEvents, percent_cell};
 use self::rates::Rate;
 use super::context::Context;
-use super::{Cell, Column, Name, Row, Table, TableKind, Text};
+use super::{Cell, Column, Name, Row, Table, TableKind, Text, largest};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::MIN_SAMPLE_SIZE;
 use crate::dashboard::format::{TOTAL_DIGITS, Unit, long_day, short_day};
@@ -86,10 +86,17 @@ pub(super) fn label_table(
 ) -> Table {
     name.title.words += &format!(" {}", in_the_last(context, context.counters.days(field)));
 
+    // Listed labels keep the catalogue's order, so the first rows need not be the largest.
+    let size = |label: &RowFilter| match LabelEvents::new(context, field, label) {
+        Some(events) => events.daily_total().unwrap_or_default().ceil() as u64,
+        None => context.audience().rank(week.share(label).map_or(0, |share| share.count)),
+    };
+    let most_common = largest(labels, size);
+
     let row = |label: &RowFilter| {
         let mut cells = vec![context.share_cell(week.share(label), Some(label))];
         cells.extend(label_total_cell(context, field, label));
-        Row::new(Name::new(context.value_name(label)), cells)
+        Row::new(Name::new(context.value_name(label)), cells).pinned_if(most_common.contains(&label))
     };
     let mut table = Table::new(TableKind::LabelTotals, vec![users_column(context)], labels.iter().map(row).collect());
     table.heading = Some(name);
