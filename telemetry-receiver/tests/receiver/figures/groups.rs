@@ -155,3 +155,16 @@ fn public_dashboard_names_no_group() {
     assert!(!receiver.page("/").text().contains("after upgrading"));
     assert!(!receiver.page(PAGE).text().contains("all others"));
 }
+
+#[test]
+fn those_without_the_field_of_a_group_are_among_its_others() {
+    // Only the shops that send `false` are unharmed, and most of the harmed ones send nothing.
+    let flag = |shop: Shop| [Some(true), Some(false), None][(shop.number % 3) as usize];
+    let receiver = with_shops(
+        &[],
+        |shop| if shop.has_upgraded && flag(shop) != Some(false) { 4 } else { 1 },
+        |shop, section| section["queueIsFull"] = json!(flag(shop)),
+    );
+
+    assert_eq!(receiver.page("/").attributes(".highlights a", "href"), ["fields/shop.failures?#by-version"]);
+}

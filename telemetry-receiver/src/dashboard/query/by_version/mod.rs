@@ -166,6 +166,15 @@ pub(crate) struct Averages {
     pub(crate) has_figures: bool,
 }
 
+/// The installations that a table covers.
+#[derive(Clone, Copy)]
+enum Side {
+    /// Those that the page's filter selects.
+    Selected,
+    /// All others. Unlike an inverted filter, this includes those that lack the filter's field.
+    Others,
+}
+
 impl ByVersion {
     /// Returns whether the overview shows highlights. They require an unfiltered page, and two reports a week apart.
     pub(crate) fn has_highlights(query: &Query<'_>) -> bool {
@@ -180,19 +189,24 @@ impl ByVersion {
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
     /// distort the result.
     async fn read(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let mut tables = Self::read_without_groups(query, measure, counters).await?;
+        let mut tables = Self::read_without_groups(query, Side::Selected, measure, counters).await?;
         groups::add(query, measure, counters, &mut tables).await?;
         Ok(tables)
     }
 
-    async fn read_without_groups(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let mut tables = Self::compare(query, measure, counters).await?;
-        renames::remove_highlights(query, measure, counters, &mut tables).await?;
+    async fn read_without_groups(
+        query: &Query<'_>,
+        side: Side,
+        measure: &Measure,
+        counters: &[&Field],
+    ) -> sqlx::Result<Vec<Self>> {
+        let mut tables = Self::compare(query, side, measure, counters).await?;
+        renames::remove_highlights(query, side, measure, counters, &mut tables).await?;
         Ok(tables)
     }
 
     /// Computes each counter's table by itself.
-    async fn compare(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
+    async fn compare(query: &Query<'_>, side: Side, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
         let mut tables = Vec::new();
         if Distortion::find(query, measure).is_some() {
             return Ok(tables);
@@ -201,10 +215,10 @@ impl ByVersion {
 
         let mut attribution = Attribution::Unchanged;
         for counters in counters.chunks(sample.counters_at_once) {
-            let (mut census, mut tallies) = add_up(query, measure, counters, &sample, attribution).await?;
+            let (mut census, mut tallies) = add_up(query, side, measure, counters, &sample, attribution).await?;
             if attribution == Attribution::Unchanged && !census.are_most_reports_attributed() {
                 attribution = Attribution::Named;
-                (census, tallies) = add_up(query, measure, counters, &sample, attribution).await?;
+                (census, tallies) = add_up(query, side, measure, counters, &sample, attribution).await?;
             }
 
             for (counter, tally) in counters.iter().zip(tallies) {
@@ -257,6 +271,7 @@ impl Distortion {
 /// paired with it.
 async fn add_up<'c>(
     query: &Query<'_>,
+    side: Side,
     measure: &Measure,
     counters: &[&'c Field],
     sample: &Sample,
@@ -273,7 +288,11 @@ async fn add_up<'c>(
         census.record_versions_with_field(measure, &reports.rows);
 
         let segment = if day >= sample.since { query.segment(day, &[]).await? } else { None };
-        if let Some(selected) = segment.as_ref().and_then(|segment| segment.members()) {
+        if let Some(members) = segment.as_ref().and_then(|segment| segment.members()) {
+            let selected = match side {
+                Side::Selected => members,
+                Side::Others => &members.others(),
+            };
             let earlier: Vec<_> = [day - WEEK, day - 2 * WEEK].iter().filter_map(|day| recent.get(day)).collect();
             census.add_day(&reports.rows, selected);
             add_day(&mut tallies, &census, &reports, &earlier, &selected.installations);

@@ -3,7 +3,7 @@
 //! A release that renames `xls` to `excel`, or splits `0 to 49` in two, makes labels rise from 0 without any change in
 //! usage. It also stops sending the old label, which a regression doesn't.
 
-use super::{Averages, ByVersion, Version};
+use super::{Averages, ByVersion, Side, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::measure::Measure;
@@ -14,6 +14,7 @@ const MIN_REPLACED_FRACTION: f64 = 0.5;
 /// Removes the highlights of renamed labels from the `tables` of these `counters` of a measure.
 pub(super) async fn remove_highlights(
     query: &Query<'_>,
+    side: Side,
     measure: &Measure,
     counters: &[&Field],
     tables: &mut [ByVersion],
@@ -26,7 +27,7 @@ pub(super) async fn remove_highlights(
 
     let is_missing = |label: &&Field| counters.iter().all(|counter| counter.path != label.path);
     let missing: Vec<_> = measure.labels.iter().filter(is_missing).collect();
-    let other_tables = ByVersion::compare(query, measure, &missing).await?;
+    let other_tables = ByVersion::compare(query, side, measure, &missing).await?;
 
     for &index in &labels {
         for row in 0..tables[index].versions.len() {

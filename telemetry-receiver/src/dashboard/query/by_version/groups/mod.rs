@@ -18,7 +18,7 @@ use std::mem;
 use croaring::Bitmap;
 
 use self::candidate::{MIN_SCORES, Search};
-use super::{Averages, ByVersion, HIGHLIGHT_FACTOR, Version};
+use super::{Averages, ByVersion, HIGHLIGHT_FACTOR, Side, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::day::paths;
@@ -35,7 +35,7 @@ pub(crate) struct Group {
     pub(crate) filter: Selection,
     /// The version's row in the table with that filter.
     pub(crate) members: Version,
-    /// Its row in the table with the inverted filter, if that has one.
+    /// Its row in the table of all other installations, if that has one.
     pub(crate) others: Option<Version>,
 }
 
@@ -60,14 +60,12 @@ pub(super) async fn add(
     }
 
     for (filter, mut places) in by_filter.into_values() {
-        let Some(inverted) = filter.conditions().first().and_then(|condition| filter.inverted(condition)) else {
-            continue;
-        };
+        let filtered = query.with_filter(filter.clone()).await?;
 
-        let mut members = filtered_rows(query, measure, counters, tables, &places, filter.clone()).await?;
+        let mut members = filtered_rows(&filtered, Side::Selected, measure, counters, tables, &places).await?;
         let is_highlighted = |place: &Place| members.get(place).is_some_and(|row| row.is_highlighted);
         places.retain(is_highlighted);
-        let mut others = filtered_rows(query, measure, counters, tables, &places, inverted).await?;
+        let mut others = filtered_rows(&filtered, Side::Others, measure, counters, tables, &places).await?;
 
         for place in places {
             let others = others.remove(&place);
@@ -140,21 +138,22 @@ async fn day_before_release(query: &Query<'_>, names: &[String]) -> sqlx::Result
     Ok(known.into_iter().find(|day| day.day() >= wanted))
 }
 
-/// Computes the rows at these `places` again with a filter. A row is missing if the filter leaves too few installations.
+/// Computes the rows at these `places` for one side of the query's filter. A row is missing if that has too few
+/// installations.
 async fn filtered_rows(
     query: &Query<'_>,
+    side: Side,
     measure: &Measure,
     counters: &[&Field],
     tables: &[ByVersion],
     places: &[Place],
-    filter: Selection,
 ) -> sqlx::Result<BTreeMap<Place, Version>> {
     let mut indexes: Vec<_> = places.iter().map(|place| place.table).collect();
     indexes.sort_unstable();
     indexes.dedup();
 
     let wanted: Vec<_> = indexes.iter().map(|index| counters[*index]).collect();
-    let filtered = ByVersion::read_without_groups(&query.with_filter(filter).await?, measure, &wanted).await?;
+    let filtered = ByVersion::read_without_groups(query, side, measure, &wanted).await?;
 
     let mut rows = BTreeMap::new();
     for (table, filtered) in indexes.into_iter().zip(filtered) {
