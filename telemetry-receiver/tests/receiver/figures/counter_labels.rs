@@ -527,3 +527,16 @@ fn overview_shows_the_labels_with_the_most_events() {
 
     assert_eq!(page.texts(".stacks details tbody th"), ["h", "i", "j", "k"]);
 }
+
+#[test]
+fn label_that_replaces_another_on_one_platform_is_no_rename() {
+    let lines = shop_lines(1..=60, 1..=22, |number, days_ago| {
+        let (is_arm, has_upgraded) = (number % 2 == 0, days_ago <= 8);
+        let mut shop = if is_arm && has_upgraded { searches(0, 100) } else { searches(100, 0) };
+        shop["arm"] = json!(is_arm);
+        (if has_upgraded { "2.0.0" } else { "1.0.0" }, shop)
+    });
+
+    let page = with_lines(&fields(), &[], lines).page(&format!("{PAGE_OF_SLOW}?shop.arm=true"));
+    assert_eq!(page.texts(".high"), ["from 0"]);
+}

@@ -151,6 +151,8 @@ pub(crate) struct Version {
     pub(crate) installations: u64,
     /// The installations that the version hurt most. Filtered tables have no groups.
     pub(crate) group: Option<Box<Group>>,
+    /// Whether any of the version's reports has a value above 0, whatever the filter.
+    has_any: bool,
     /// Identifies the row in other tables. Unlike `name`, it doesn't depend on the filter.
     sort_key: String,
     /// The scores of those that upgraded, until the search for a group has used them.

@@ -209,6 +209,11 @@ impl Reports {
         (0..self.rows.installations.len()).map(|row| self.get(row))
     }
 
+    /// Returns whether any report of a version has a value above 0.
+    pub(super) fn has_any(&self, version: usize) -> bool {
+        (0..self.rows.installations.len()).any(|row| self.rows.version(row) == version && self.get(row).value > 0.0)
+    }
+
     fn new(rows: Arc<Rows>, values: Arc<Column>, denominator: Option<Arc<Column>>) -> Self {
         let mut reports = Self { rows, values, denominator, isolated_outliers: Outliers::default() };
         reports.isolated_outliers = isolated_outliers(reports.all());

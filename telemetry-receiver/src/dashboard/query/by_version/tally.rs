@@ -45,6 +45,8 @@ struct VersionTally {
     all: Sums,
     /// All reports except those of outliers.
     ordinary: Sums,
+    /// Whether any report has a value above 0, even one that the filter doesn't select.
+    has_any: bool,
     /// The pairs of the installations that upgraded to this version.
     upgraded: PairSums,
     /// The per-pair differences of `upgraded`, for the significance test.
@@ -78,6 +80,7 @@ impl<'a> Tally<'a> {
         for (index, version) in versions.filter(|(index, _)| !day.selected[*index].is_empty()) {
             let row = self.rows.entry(version.sort_key.clone()).or_default();
             let highest = row.add_reports(day, index);
+            row.has_any = row.has_any || row.all.value > 0.0 || day.reports.has_any(index);
 
             let earlier_outliers = Outliers::find(day.all_upgrades(index).map(|pair| pair.before));
             let later_outliers = if day.are_victims(&highest, index) { Outliers::default() } else { highest };
@@ -138,6 +141,7 @@ impl<'a> Tally<'a> {
             total: row.all.value,
             installations,
             group: None,
+            has_any: row.has_any,
             sort_key: sort_key.to_owned(),
             scores: row.upgraders.scores(),
         })
