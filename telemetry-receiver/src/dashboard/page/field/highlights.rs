@@ -1,5 +1,7 @@
 //! Turns the rows of "By version" into the overview's highlights, such as "+275% after upgrading to 3.2.0".
 
+use std::collections::HashSet;
+
 use super::by_version::{link, of_group, upgrade_text};
 use crate::catalogue::field::Field;
 use crate::dashboard::format::{PERCENTILE_DIGITS, Unit};
@@ -7,15 +9,40 @@ use crate::dashboard::page::Highlight;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::query::by_version::{Averages, ByVersion, Group, Tables, Version};
 use crate::dashboard::rate_format::RateFormat;
+use crate::values::version::compare_versions;
 
 /// How many of a field's newest highlights the overview shows.
 const NEWEST_HIGHLIGHTS: usize = 2;
+
+/// How many highlights a card leads with.
+const MAX_HIGHLIGHTS: usize = 3;
 
 /// Returns a field's newest highlights.
 ///
 /// The largest is included even if it is older, because later versions inherit its regression until that is fixed.
 pub(in crate::dashboard::page) fn of_field(context: &Context<'_>, field: &Field, tables: &Tables) -> Vec<Highlight> {
-    let Some(table) = tables.of(field) else { return Vec::new() };
+    tables.of(field).map(|table| of_table(context, field, table)).unwrap_or_default()
+}
+
+/// Chooses the highlights that a card leads with.
+pub(in crate::dashboard::page) fn leading(mut highlights: Vec<Highlight>) -> Vec<Highlight> {
+    // Sorted by size alone, three old highlights could displace that of the current version.
+    highlights.sort_by(|one, other| {
+        let by_version = compare_versions(&other.version, &one.version);
+        by_version.then(one.is_secondary.cmp(&other.is_secondary)).then(other.factor.total_cmp(&one.factor))
+    });
+
+    // One regression can move several labels of a field, and their sum.
+    let mut places = HashSet::new();
+    highlights.retain(|highlight| {
+        highlight.derived_from.clone().is_none_or(|field| places.insert((field, highlight.version.clone())))
+    });
+    highlights.truncate(MAX_HIGHLIGHTS);
+    highlights
+}
+
+/// Like [`of_field`], for the field's own table.
+pub(super) fn of_table(context: &Context<'_>, field: &Field, table: &ByVersion) -> Vec<Highlight> {
     let mut shown: Vec<_> =
         table.versions.iter().filter_map(|version| highlight(context, field, table, version)).collect();
 
