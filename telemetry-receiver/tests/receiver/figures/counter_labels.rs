@@ -540,3 +540,23 @@ fn label_that_replaces_another_on_one_platform_is_no_rename() {
     let page = with_lines(&fields(), &[], lines).page(&format!("{PAGE_OF_SLOW}?shop.arm=true"));
     assert_eq!(page.texts(".high"), ["from 0"]);
 }
+
+#[test]
+fn table_of_shares_names_and_marks_a_label_that_rose_in_one_group() {
+    let lines = shop_lines(1..=60, 1..=22, |number, days_ago| {
+        let mut shop = match (number <= 15, days_ago <= 8) {
+            (true, true) => searches(95, 5),
+            (true, false) => searches(99, 1),
+            (false, _) => searches(990, 10),
+        };
+        shop["arm"] = json!(number <= 15);
+        (if days_ago <= 8 { "2.0.0" } else { "1.0.0" }, shop)
+    });
+
+    let page = with_lines(&fields(), &[], lines).page(PAGE);
+    assert_eq!(page.texts(".by-label .high"), ["1.1%"]);
+    assert_eq!(
+        page.texts(".highlights a"),
+        ["+400% Shop › Searches (slow) after upgrading to 2.0.0 on Shop › Arm 1.0% → 5.0% of searches"]
+    );
+}

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::by_version::covered_days;
 use super::details::value_rows::ValueRow;
 use super::events::REMAINING;
+use super::highlights;
 use crate::catalogue::field::Field;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::label_events::{LabelEvents, percent_cell};
@@ -71,16 +72,20 @@ pub(super) fn card(
         Table::new(TableKind::SharesByVersion, headings, all.versions.iter().enumerate().map(row).collect());
 
     let mut footnote =
-        "A marked share rose for those that upgraded to that version. Open its label to see by how much.".to_owned();
+        "A marked label became more frequent after upgrading to that version, for everyone or for one group."
+            .to_owned();
     if !has_all_labels {
         footnote += " To see all labels, use “Download” at the top of this page.";
     }
     table.footnote = Some(footnote);
 
-    Some(
-        Card::with_table("Share of events by version", covered_days(all), table)?
-            .with_sheet(sheet.into_iter().collect()),
-    )
+    // A regression in a small group hardly moves its version's shares.
+    let labels = measure.labels.iter().zip(of_labels);
+    let listed = labels.filter(|(label, _)| context.query.catalogue.label_counters.contains_key(&label.path));
+    let highlights = listed.flat_map(|(label, table)| highlights::of_table(context, label, table)).collect();
+
+    let card = Card::with_table("Share of events by version", covered_days(all), table)?;
+    Some(Card { highlights: highlights::leading(highlights), ..card.with_sheet(sheet.into_iter().collect()) })
 }
 
 impl VersionShare {
@@ -117,7 +122,7 @@ fn columns(
 
         let shares = versions.iter().map(|(version, sums)| VersionShare {
             share: events.share_in(sums),
-            is_highlighted: rows_of(version).any(|(label, row)| row.is_highlighted && is_own(label)),
+            is_highlighted: rows_of(version).any(|(label, row)| row.has_highlight() && is_own(label)),
         });
         columns.push(LabelColumn { heading: events.link(context, &value.name), shares: shares.collect() });
     }

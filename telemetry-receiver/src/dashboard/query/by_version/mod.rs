@@ -238,6 +238,13 @@ impl ByVersion {
     }
 }
 
+impl Version {
+    /// Returns whether the version or its group is highlighted.
+    pub(crate) fn has_highlight(&self) -> bool {
+        self.is_highlighted || self.group.is_some()
+    }
+}
+
 impl Averages {
     /// Returns after ÷ before, such as 2.5 for +150%. It is infinite if the value was 0 before.
     pub(crate) fn factor(self) -> Option<f64> {
