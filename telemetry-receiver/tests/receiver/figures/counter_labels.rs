@@ -193,7 +193,10 @@ fn more_traffic_highlights_no_label() {
     let receiver = with_lines(&fields(), &[], upgrade(&searches(45, 5), &searches(90, 10)));
 
     let page = receiver.page("/");
-    assert_eq!(page.texts(".highlights a"), ["+100% Shop › Searches after upgrading to 2.0.0 50 → 100 a day"]);
+    assert_eq!(
+        page.texts(".highlights a"),
+        ["+100% Shop › Searches after upgrading to 2.0.0 50 → 100 a day per installation"]
+    );
     assert_eq!(page.texts(".remark .high"), ["+100% after upgrading to 2.0.0"]);
 }
 

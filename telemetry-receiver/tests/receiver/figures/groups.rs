@@ -79,7 +79,7 @@ fn table_has_the_group_below_its_version() {
 
     let rows = receiver.page(PAGE).rows("By version");
     assert_eq!(rows[0], "2.0.0 | +16% | 0% | 1.2% | 100% | 40");
-    assert_eq!(rows[1], "on Shop › Arch: arm all others: 0% | +400% | – | 5.0% | 100% | 12");
+    assert_eq!(rows[1], "on Shop › Arch: arm all others: 0% after upgrading | +400% | – | 5.0% | 100% | 12");
 
     let newest = newest_version(&receiver, "");
     assert_eq!(newest["group"], "shop.arch=arm");

@@ -44,7 +44,7 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
     let receiver = with_lines(&fields(), &[], lines(1..=12));
     let page = receiver.page("/?period=30d");
 
-    assert_contains(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0 1 → 3 a day");
+    assert_contains(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0 1 → 3 a day per installation");
     assert_eq!(page.texts(HIGHLIGHT).len(), 1);
     assert_eq!(page.attributes(".highlights a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
     assert_eq!(page.attributes(".remark a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
@@ -79,9 +79,9 @@ fn the_overview_leads_with_three_highlights_by_version_and_then_by_size() {
     let page = with_lines(&fields(), &[], lines).page("/");
 
     let expected = [
-        "+200% Shop › Sales after upgrading to 2.10.0 1 → 3 a day",
-        "+100% Shop › Crashes after upgrading to 2.10.0 1 → 2 a day",
-        "+400% Shop › Crashes after upgrading to 2.9.0 1 → 5 a day",
+        "+200% Shop › Sales after upgrading to 2.10.0 1 → 3 a day per installation",
+        "+100% Shop › Crashes after upgrading to 2.10.0 1 → 2 a day per installation",
+        "+400% Shop › Crashes after upgrading to 2.9.0 1 → 5 a day per installation",
     ];
     assert_eq!(page.texts(".highlights a"), expected);
 }

@@ -33,7 +33,7 @@ fn more_traffic_at_the_same_rate_is_not_highlighted() {
     assert_eq!(receiver.page(PAGE).row("By version", "2.0.0"), "0% | 0% | 2.0% | 100% | 20");
     assert_eq!(
         receiver.page("/").texts(".highlights a"),
-        ["+100% Shop › Orders after upgrading to 2.0.0 50 → 100 a day"]
+        ["+100% Shop › Orders after upgrading to 2.0.0 50 → 100 a day per installation"]
     );
 }
 

@@ -101,5 +101,5 @@ fn figures(context: &Context<'_>, field: &Field, table: &ByVersion, upgrade: Ave
     }
 
     let [before, after] = figures.map(|average| Unit::of(field).amount(average, PERCENTILE_DIGITS));
-    format!("{before} → {after}{}", if field.is_counter() { " a day" } else { "" })
+    format!("{before} → {after}{}", if field.is_counter() { " a day per installation" } else { "" })
 }
