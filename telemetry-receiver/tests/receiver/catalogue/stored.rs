@@ -158,6 +158,21 @@ fn copy_names_a_field_that_a_public_receiver_hides_and_stores_it_only_on_request
 }
 
 #[test]
+fn copy_stores_no_hidden_field_from_a_catalogue_that_it_refuses() {
+    let public = hiding_the_operating_system();
+    let to = database::location(public.directory.path());
+    let source = ["--key-file", "telemetry.key", "--database", "source.sqlite", "--catalogue", "all"];
+    public.import(&source, [exported(&report(), 1, 1)]);
+    fs::write(public.path("no-identifier"), r#"[{ "path": "jobs", "type": "count" }]"#).unwrap();
+
+    let copy = ["copy", "--from", "source.sqlite", "--to", &to, "--key-file", "telemetry.key"];
+    let notes = public.notes(&[&copy[..], &["--catalogue", "no-identifier"]].concat());
+
+    assert_contains(&notes, "Keeping the database's catalogue");
+    assert_eq!(stored_fields(&public), [json!({ "jobs": 5 })]);
+}
+
+#[test]
 fn private_receiver_without_files_stores_a_hidden_section_except_for_its_bans() {
     let catalogue = fields(&[("environment", "ignored"), ("environment.os", "ignored")]);
     let public = TestReceiver::with_files(&[("--catalogue", &catalogue)], &["--public"]);
