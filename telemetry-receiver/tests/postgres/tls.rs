@@ -177,6 +177,37 @@ fn hostaddr_takes_precedence_over_a_socket() {
 }
 
 #[test]
+fn sslmode_is_ignored_on_a_socket() {
+    skip_unless!(Postgres);
+    let ca = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
+    let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
+    let receiver = TestReceiver::start();
+    let verify = |url: &str, host: &str, mode: &str| {
+        let mut command = receiver.command(&["verify", "--database", url]);
+        command.env("PGHOST", host).env("PGPORT", &port).env("PGSSLMODE", mode);
+        command
+    };
+
+    let socket = server.directory.to_str().unwrap();
+    let encoded = socket.replace('/', "%2F");
+    for (url, host, mode) in [
+        ("postgres://test@/postgres?sslmode=require", socket, "prefer"),
+        ("postgres://test@/postgres", socket, "require"),
+        ("postgres:///postgres?user=test", socket, "verify-full"),
+        (&format!("postgres://test@/postgres?host={socket}&sslmode=verify-full&sslrootcert=system"), "", "prefer"),
+        (&format!("postgres://test@{encoded}/postgres"), "", "require"),
+    ] {
+        assert_eq!(succeed(&mut verify(url, host, mode)), VERIFIED, "{url} {host} {mode}");
+    }
+
+    // An address replaces the socket, so the certificate is verified.
+    let error = fail(&mut verify("postgres://test@/postgres?hostaddr=127.0.0.1", socket, "verify-full"));
+    assert!(error.contains(UNKNOWN_CA), "{error}");
+}
+
+#[test]
 fn pghost_applies_to_a_url_that_has_a_user_but_no_host() {
     skip_unless!(Postgres);
     let ca = Authority::new().unwrap();

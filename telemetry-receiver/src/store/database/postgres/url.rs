@@ -107,7 +107,7 @@ impl Server {
 
         // PgBouncer rejects `extra_float_digits`. It only affects floats in text format, which `sqlx` never requests.
         let options = options.extra_float_digits(None).disable_statement_logging();
-        with_ca(options, self.ca.as_deref())
+        with_tls(options, self.ca.as_deref())
     }
 }
 
@@ -260,12 +260,15 @@ fn check_file(name: &str, path: &str) -> Result<(), BoxError> {
     Ok(())
 }
 
-/// Applies `sslrootcert` to the options. As in `psql`, setting it turns on certificate verification.
-fn with_ca(options: PgConnectOptions, ca: Option<&str>) -> PgConnectOptions {
-    let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
+/// Applies `psql`'s TLS rules: a Unix socket ignores `sslmode`, and `sslrootcert` turns on certificate verification.
+fn with_tls(options: PgConnectOptions, ca: Option<&str>) -> PgConnectOptions {
+    // PostgreSQL offers no TLS on a socket. With `hostaddr`, `connect_to_address` has already removed any socket.
+    if options.get_socket().is_some() || options.get_host().starts_with('/') {
+        return options.ssl_mode(PgSslMode::Disable);
+    }
+
     match ca {
         // `sqlx` always trusts the system CAs, and would treat `system` as a file name.
-        Some(SYSTEM_CA) if is_socket => options.ssl_root_cert_from_pem(Vec::new()),
         Some(SYSTEM_CA) => options.ssl_root_cert_from_pem(Vec::new()).ssl_mode(PgSslMode::VerifyFull),
         Some(_) if matches!(options.get_ssl_mode(), PgSslMode::Require) => options.ssl_mode(PgSslMode::VerifyCa),
         _ => options,
