@@ -247,6 +247,31 @@ fn pghost_applies_to_a_url_that_has_a_user_but_no_host() {
     assert_eq!(succeed(&mut verify(&url, "elsewhere.example")), VERIFIED);
 }
 
+#[test]
+fn socket_directory_in_pghost_selects_the_pgpass_line() {
+    skip_unless!(Postgres);
+    let ca = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
+    let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
+    server.sql("postgres", r#"CREATE ROLE "r&d+ops" LOGIN SUPERUSER PASSWORD 'g3heim'"#);
+    let rules = "local all test trust\nlocal all all scram-sha-256\n";
+    fs::write(server.directory.join("data/pg_hba.conf"), rules).unwrap();
+    server.set("log_line_prefix", "reloaded");
+
+    let receiver = TestReceiver::start();
+    let socket = server.directory.to_str().unwrap();
+    let passwords = receiver.path("passwords");
+    fs::write(&passwords, format!("localhost:*:*:*:wrong\n{socket}:*:*:r&d+ops:g3heim\n")).unwrap();
+    fs::set_permissions(&passwords, fs::Permissions::from_mode(0o600)).unwrap();
+
+    for url in ["postgres://r&d+ops@/postgres", "postgres://r%26d%2Bops@/postgres"] {
+        let mut command = receiver.command(&["verify", "--database", url]);
+        command.env("PGHOST", socket).env("PGPORT", &port).env("PGPASSFILE", &passwords);
+        assert_eq!(succeed(&mut command), VERIFIED, "{url}");
+    }
+}
+
 fn replace_certificate(server: &Postgres, pem: &str) {
     server.set("ssl", "off");
     fs::write(server.directory.join("data/server.pem"), pem).unwrap();

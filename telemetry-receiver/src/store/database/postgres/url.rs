@@ -6,7 +6,7 @@ use std::fs::File;
 use std::sync::{Arc, OnceLock};
 use std::{env, fmt};
 
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode, utf8_percent_encode};
 use sqlx::ConnectOptions;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
@@ -32,6 +32,9 @@ const INVALID_WITH_ADDRESS: &str = "invalid database URL or PGHOSTADDR: expected
 
 /// Stands where `sqlx` requires a host. A `host` parameter still overrides it.
 const PLACEHOLDER_HOST: &str = "localhost";
+
+/// The usual default socket directories of `psql`. For its default, `psql` uses the `localhost` line of `.pgpass`.
+const DEFAULT_SOCKET_DIRECTORIES: [&str; 3] = ["/run/postgresql", "/var/run/postgresql", "/tmp"];
 
 /// The servers listed in a URL. Never empty.
 #[derive(Clone)]
@@ -62,8 +65,10 @@ impl fmt::Debug for Servers {
 
 impl Servers {
     pub(crate) fn read(url: &str) -> Result<Self, BoxError> {
-        let (base, query) = url.split_once('?').unwrap_or((url, ""));
-        let default_host = utf8_percent_encode(&variable("PGHOST"), NON_ALPHANUMERIC).to_string();
+        let pghost = variable("PGHOST");
+        let rewritten = without_placeholder(url, &pghost);
+        let (base, query) = split_query(rewritten.as_deref().unwrap_or(url));
+        let default_host = utf8_percent_encode(&pghost, NON_ALPHANUMERIC).to_string();
         let default_address = variable("PGHOSTADDR");
 
         // `sqlx` reads `PGHOST` too, but the placeholder would override it.
@@ -114,6 +119,35 @@ impl Server {
 /// Returns an environment variable, or an empty string if it isn't set.
 fn variable(name: &str) -> String {
     env::var_os(name).and_then(|value| value.into_string().ok()).unwrap_or_default()
+}
+
+fn split_query(url: &str) -> (&str, &str) {
+    url.split_once('?').unwrap_or((url, ""))
+}
+
+/// Rewrites `postgres://u@/db` as `postgres:///db?user=u` if `.pgpass` must be searched for the directory in `PGHOST`.
+///
+/// `sqlx` searches for a socket directory only if it has read it from `PGHOST` itself, which the placeholder prevents.
+/// It can't split a list there, so a list keeps the placeholder.
+fn without_placeholder(url: &str, pghost: &str) -> Option<String> {
+    let is_one_directory = pghost.starts_with('/') && !pghost.contains(',');
+    if !is_one_directory || DEFAULT_SOCKET_DIRECTORIES.contains(&pghost) {
+        return None;
+    }
+
+    let (base, query) = split_query(url);
+    let (scheme, rest) = base.split_once("://")?;
+    let (user_and_hosts, database) = rest.split_once('/').unwrap_or((rest, ""));
+    let user = user_and_hosts.strip_suffix('@')?;
+
+    // With its own password or host, the URL doesn't depend on `PGHOST` for `.pgpass`.
+    if user.is_empty() || user.contains(':') || query.split('&').any(|parameter| parameter.starts_with("host=")) {
+        return None;
+    }
+
+    // A user name can contain characters that are special in a parameter, such as `&`.
+    let user: Vec<_> = percent_decode_str(user).collect();
+    Some(format!("{scheme}:///{database}?user={}&{query}", percent_encode(&user, NON_ALPHANUMERIC)))
 }
 
 /// Returns whether a URL has a host, either before its path or as a parameter.
@@ -294,6 +328,22 @@ mod tests {
             ("postgres://u@/db?host=/run/postgresql", &["postgres://u@localhost/db?host=/run/postgresql"]),
         ] {
             assert_eq!(split(url).unwrap(), expected, "{url}");
+        }
+    }
+
+    #[test]
+    fn placeholder_is_dropped_only_if_pgpass_needs_the_directory_in_pghost() {
+        assert_eq!(without_placeholder("postgres://u@/db?port=1", "/a").unwrap(), "postgres:///db?user=u&port=1");
+
+        for (url, pghost) in [
+            ("postgres://u@/db", "/var/run/postgresql"),
+            ("postgres://u@/db", "/a,/b"),
+            ("postgres://u@/db", "db1"),
+            ("postgres://u@/db?host=/b", "/a"),
+            ("postgres://u@db1/db", "/a"),
+            ("postgres://u:password@/db", "/a"),
+        ] {
+            assert_eq!(without_placeholder(url, pghost), None, "{url} {pghost}");
         }
     }
 
