@@ -90,9 +90,9 @@ fn other_tables_are_downloaded_unrounded_and_leave_unknown_numbers_empty() {
 
     let by_version = [
         "version,installations,after_upgrading_percent,without_upgrading_percent,average,days_with_any,\
-         days_with_any_percent",
-        r#""2.0.0",24,200,0.356087801284,8.59090909091,126,95.4545454545"#,
-        r#""1.0.0",60,,,2.80158159597,1323,95.1114306254"#,
+         days_with_any_percent,group,group_after_upgrading_percent,others_after_upgrading_percent",
+        r#""2.0.0",24,200,0.356087801284,8.59090909091,126,95.4545454545,,,"#,
+        r#""1.0.0",60,,,2.80158159597,1323,95.1114306254,,,"#,
     ];
     assert_eq!(csv(&receiver, "shop.sales", "table=by-version"), by_version);
 
@@ -187,7 +187,7 @@ fn wrong_table_is_explained_and_a_field_called_table_still_filters() {
     let lines = shop_lines(1..=3, [1], |_, _| ("1.0.0", json!({})));
     let receiver = with_lines(&json!([]), &[], lines.clone());
     for (url, status, error) in [
-        ("fields/version.csv?table=history", 400, "expected by-version, distribution, retention or by-release"),
+        ("fields/version.csv?table=history", 400, "expected events, shares, by-version, distribution, retention or by-release"),
         ("fields/version.csv?table=retention", 404, "has no “Retention” (its tables: distribution)"),
         ("flags.csv?table=distribution", 400, "only the downloads of fields and releases have tables"),
     ] {

@@ -142,7 +142,7 @@ fn listed_labels_keep_their_order() {
     let page = receiver.page(PAGE);
     assert_eq!(page.texts(".events tbody th"), order);
     assert_contains(&page.tooltips()[0], "250ms: 1 1s: 150 10s: 150");
-    assert_eq!(receiver.page("/").texts(".stacks .numbers th a")[..3], order);
+    assert_eq!(receiver.page("/").texts(".stacks .numbers th a[href*=searches]"), order);
 }
 
 #[test]
