@@ -187,7 +187,11 @@ fn wrong_table_is_explained_and_a_field_called_table_still_filters() {
     let lines = shop_lines(1..=3, [1], |_, _| ("1.0.0", json!({})));
     let receiver = with_lines(&json!([]), &[], lines.clone());
     for (url, status, error) in [
-        ("fields/version.csv?table=history", 400, "expected events, shares, by-version, distribution, retention or by-release"),
+        (
+            "fields/version.csv?table=history",
+            400,
+            "expected events, shares, by-version, distribution, retention or by-release",
+        ),
         ("fields/version.csv?table=retention", 404, "has no “Retention” (its tables: distribution)"),
         ("flags.csv?table=distribution", 400, "only the downloads of fields and releases have tables"),
     ] {
