@@ -8,10 +8,10 @@
 //!   Requests return a [`Reply`], which works in both async and synchronous code.
 //! - [`OptOut`] and [`Doubt`] explain why [`Consent`](crate::Consent) isn't granted.
 
-pub use crate::engine::config_error::{ConfigError, ConfigErrors};
+pub use crate::engine::builder::config_error::{ConfigError, ConfigErrors};
 pub use crate::engine::consent::variables::EnvVars;
 pub use crate::engine::consent::{Doubt, OptOut};
 pub use crate::engine::handle::Stopped;
-pub use crate::engine::reply::{NoReplyError, Reply};
+pub use crate::engine::handle::reply::{NoReplyError, Reply};
+pub use crate::engine::handle::status::{Preview, PreviewError, Status};
 pub use crate::engine::schedule::ScheduleError;
-pub use crate::engine::status::{Preview, PreviewError, Status};

@@ -4,7 +4,7 @@ use std::any::{TypeId, type_name};
 use std::cell::Cell;
 use std::fmt;
 
-use crate::engine::worker::{CALL_TIMEOUT, InFlight, WorkerThreads};
+use crate::engine::threads::worker::{CALL_TIMEOUT, InFlight, WorkerThreads};
 use crate::registration::{Registration, registered};
 use crate::sink::erased::{Deliver, Opener, SinkRegistration};
 use crate::{Destination, Line, Sink, SinkContext};

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use strsim::osa_distance;
 
-use super::config_error::ConfigError;
+use crate::engine::builder::config_error::ConfigError;
 use crate::{AbsenceCause, Declaration, Field, Line, Placement};
 
 #[derive(Clone, Debug, Default)]

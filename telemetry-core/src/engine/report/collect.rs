@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use super::exclusions::Exclusions;
-use super::registry::RegisteredProvider;
-use super::runtime::BoxFuture;
-use super::worker::{CALL_TIMEOUT, WorkerThreads};
+use crate::engine::registry::RegisteredProvider;
+use crate::engine::threads::runtime::BoxFuture;
+use crate::engine::threads::worker::{CALL_TIMEOUT, WorkerThreads};
 use crate::section::{Content, Values};
 use crate::value::Value;
 use crate::{Absence, AbsenceCause, CollectError, Context, Declaration, Field, Identifier, Kind, Reading, Shape};
@@ -17,20 +17,20 @@ const PROVIDER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The results of all providers for one report.
 #[derive(Default)]
 pub(super) struct Collected {
-    pub(super) sections: Vec<CollectedSection>,
-    pub(super) absent: Vec<Absence>,
+    pub(in crate::engine) sections: Vec<CollectedSection>,
+    pub(in crate::engine) absent: Vec<Absence>,
 }
 
 /// The values from one provider. Several providers can contribute to the same section.
-pub(super) struct CollectedSection {
-    pub(super) declaration: Declaration,
-    pub(super) entries: Vec<Entry>,
+pub(in crate::engine) struct CollectedSection {
+    pub(in crate::engine) declaration: Declaration,
+    pub(in crate::engine) entries: Vec<Entry>,
 }
 
 /// A field or map entry as it appears in the report.
-pub(super) struct Entry {
-    pub(super) name: Cow<'static, str>,
-    pub(super) value: Value,
+pub(in crate::engine) struct Entry {
+    pub(in crate::engine) name: Cow<'static, str>,
+    pub(in crate::engine) value: Value,
 }
 
 /// Starts each provider that has a field to report. Returns the calls in the same order as `providers`.

@@ -12,7 +12,7 @@ use super::status::{Preview, PreviewError};
 use crate::{NotSent, Outcome};
 
 /// The pending requests, shared between the host's handle and the telemetry thread.
-pub(super) struct Requests(watch::Sender<RequestState>);
+pub(in crate::engine) struct Requests(watch::Sender<RequestState>);
 
 struct RequestState {
     is_stopped: bool,
@@ -24,7 +24,7 @@ struct RequestState {
 
 /// Methods called by the host.
 impl Requests {
-    pub(super) fn new() -> Self {
+    pub(in crate::engine) fn new() -> Self {
         Self(watch::Sender::new(RequestState {
             is_stopped: false,
             reports: Mailbox::new(),
@@ -33,12 +33,12 @@ impl Requests {
         }))
     }
 
-    pub(super) fn stop(&self) {
+    pub(in crate::engine) fn stop(&self) {
         self.0.send_modify(|state| state.is_stopped = true);
     }
 
     /// Requests a report, subject to the rate limit.
-    pub(super) fn report(&self) -> Reply<Outcome> {
+    pub(in crate::engine) fn report(&self) -> Reply<Outcome> {
         if let Some(refusal) = self.too_frequent() {
             return Reply::ready(refusal);
         }
@@ -48,7 +48,7 @@ impl Requests {
         reply
     }
 
-    pub(super) fn preview(&self) -> Reply<Result<Preview, PreviewError>> {
+    pub(in crate::engine) fn preview(&self) -> Reply<Result<Preview, PreviewError>> {
         let mut reply = Reply::pending();
         self.0.send_modify(|state| reply = state.previews.request());
         reply
@@ -59,16 +59,16 @@ impl Requests {
 ///
 /// Replies are cloned and completed outside the lock, because the woken host may immediately make another request.
 impl Requests {
-    pub(super) fn is_stopped(&self) -> bool {
+    pub(in crate::engine) fn is_stopped(&self) -> bool {
         self.0.borrow().is_stopped
     }
 
-    pub(super) async fn stopped(&self) {
+    pub(in crate::engine) async fn stopped(&self) {
         self.until(|state| state.is_stopped).await;
     }
 
     /// Runs `work`, or returns `None` if a stop request cancels it. If already stopped, `work` is never polled.
-    pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+    pub(in crate::engine) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         if self.is_stopped() {
             return None;
         }
@@ -79,7 +79,7 @@ impl Requests {
     }
 
     /// Like [`Requests::unless_stopped`], but gives `work` a grace period after the stop request.
-    pub(super) async fn with_grace<T>(&self, grace: Duration, work: impl Future<Output = T>) -> Option<T> {
+    pub(in crate::engine) async fn with_grace<T>(&self, grace: Duration, work: impl Future<Output = T>) -> Option<T> {
         let time_is_up = async {
             self.stopped().await;
             sleep(grace).await;
@@ -92,7 +92,7 @@ impl Requests {
     }
 
     /// Waits for a report request and marks it as in progress.
-    pub(super) async fn take_report(&self) {
+    pub(in crate::engine) async fn take_report(&self) {
         loop {
             self.until(|state| state.reports.has_request).await;
             self.0.send_modify(|state| state.reports.take());
@@ -104,28 +104,28 @@ impl Requests {
     }
 
     /// Completes the report request in progress, if any.
-    pub(super) fn complete_report(&self, outcome: Outcome) {
+    pub(in crate::engine) fn complete_report(&self, outcome: Outcome) {
         let reply = self.0.borrow().reports.in_progress.clone();
         reply.complete(outcome);
     }
 
     /// Waits for a preview request and marks it as in progress.
-    pub(super) async fn take_preview(&self) {
+    pub(in crate::engine) async fn take_preview(&self) {
         self.until(|state| state.previews.has_request).await;
         self.0.send_modify(|state| state.previews.take());
     }
 
-    pub(super) fn complete_preview(&self, preview: Preview) {
+    pub(in crate::engine) fn complete_preview(&self, preview: Preview) {
         let reply = self.0.borrow().previews.in_progress.clone();
         reply.complete(Ok(preview));
     }
 
-    pub(super) fn allow_reports_at(&self, allowed_at: Option<Instant>) {
+    pub(in crate::engine) fn allow_reports_at(&self, allowed_at: Option<Instant>) {
         self.0.send_modify(|state| state.reports_allowed_at = allowed_at);
     }
 
     /// Completes all outstanding requests with `Stopped`. Later requests get the same, already completed reply.
-    pub(super) fn end(&self) {
+    pub(in crate::engine) fn end(&self) {
         self.allow_reports_at(None);
 
         let reports = self.0.borrow().reports.replies();

@@ -17,11 +17,11 @@ use std::path::Path;
 
 use serde_json::{Map, Value as Json};
 
-use super::collect::CollectedSection;
-use super::consent::Consent;
-use super::exclusions::Exclusions;
-use super::registry::RegisteredProvider;
 use crate::counter::Counts;
+use crate::engine::consent::Consent;
+use crate::engine::registry::RegisteredProvider;
+use crate::engine::report::collect::CollectedSection;
+use crate::engine::report::exclusions::Exclusions;
 use crate::json::object;
 use crate::value::Value;
 use crate::{Declaration, Field};
@@ -31,12 +31,12 @@ use crate::{Declaration, Field};
 const UNCONFIRMED: &str = "unconfirmed:";
 
 /// All counter fields in this program.
-pub(super) struct Counters {
+pub(in crate::engine) struct Counters {
     fields: Vec<CounterField>,
 }
 
 impl Counters {
-    pub(super) fn new(providers: &[RegisteredProvider]) -> Self {
+    pub(in crate::engine) fn new(providers: &[RegisteredProvider]) -> Self {
         let mut fields = Vec::new();
         for provider in providers {
             let section = provider.declaration;
@@ -54,12 +54,16 @@ impl Counters {
     }
 
     /// Whether there are no counts to save.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::engine) fn is_empty(&self) -> bool {
         self.reportable().iter().all(|snapshot| snapshot.json().next().is_none())
     }
 
     /// Returns each counter's value in `sections`, falling back to its live value if the report omits it.
-    pub(super) fn reported(&self, sections: &[CollectedSection], exclusions: &Exclusions) -> Vec<ReportedCounts> {
+    pub(in crate::engine) fn reported(
+        &self,
+        sections: &[CollectedSection],
+        exclusions: &Exclusions,
+    ) -> Vec<ReportedCounts> {
         let mut reported = Vec::new();
         for &field in &self.fields {
             let value = field.value_in(sections);
@@ -73,7 +77,7 @@ impl Counters {
         reported
     }
 
-    pub(super) fn taint_all(&self) {
+    pub(in crate::engine) fn taint_all(&self) {
         for field in &self.fields {
             field.counter.set_tainted(true);
         }
@@ -86,7 +90,7 @@ impl Counters {
     }
 
     /// Adds the counts saved by [`Snapshot::json`] to the counters. Unknown fields and labels are ignored.
-    pub(super) fn restore(&self, directory: &Path, saved: &Map<String, Json>) {
+    pub(in crate::engine) fn restore(&self, directory: &Path, saved: &Map<String, Json>) {
         // A counter consists of atomics, so it can't store the path itself.
         let mut hasher = DefaultHasher::new();
         directory.hash(&mut hasher);
@@ -97,7 +101,7 @@ impl Counters {
     }
 
     /// Adds saved counts to a preview, unless a running engine has already restored them. No counter is modified.
-    pub(super) fn add_to_preview(&self, saved: &Map<String, Json>, sections: &mut [CollectedSection]) {
+    pub(in crate::engine) fn add_to_preview(&self, saved: &Map<String, Json>, sections: &mut [CollectedSection]) {
         for field in self.fields.iter().filter(|field| !field.counter.includes_saved()) {
             let Some(value) = field.value_in_mut(sections) else { continue };
 
@@ -107,7 +111,7 @@ impl Counters {
         }
     }
 
-    pub(super) fn mark_disabled(&self) {
+    pub(in crate::engine) fn mark_disabled(&self) {
         for field in &self.fields {
             field.counter.mark_disabled();
         }
@@ -119,14 +123,14 @@ pub(crate) struct ReportingGuard(Counters);
 
 impl ReportingGuard {
     /// Must be called on the host's thread, so that increments made after `start` returns are never discarded.
-    pub(super) fn begin(counters: Counters) -> Self {
+    pub(in crate::engine) fn begin(counters: Counters) -> Self {
         for field in &counters.fields {
             field.counter.add_reporter();
         }
         Self(counters)
     }
 
-    pub(super) fn counters(&self) -> Vec<&'static Counts> {
+    pub(in crate::engine) fn counters(&self) -> Vec<&'static Counts> {
         self.0.fields.iter().map(|field| field.counter).collect()
     }
 }
@@ -174,7 +178,7 @@ impl CounterField {
 }
 
 /// A point-in-time copy of one field's counts.
-pub(super) struct Snapshot {
+pub(in crate::engine) struct Snapshot {
     field: CounterField,
     /// One count per label, or a single count if the field has no labels.
     counts: Vec<u64>,
@@ -182,7 +186,7 @@ pub(super) struct Snapshot {
 
 impl Snapshot {
     /// Returns the field's entries for the state file. There are none if all counts are 0.
-    pub(super) fn json(&self) -> impl Iterator<Item = (String, Json)> {
+    pub(in crate::engine) fn json(&self) -> impl Iterator<Item = (String, Json)> {
         let unconfirmed = self.field.counter.unconfirmed(&self.counts);
         self.entry("", &self.counts).into_iter().chain(self.entry(UNCONFIRMED, &unconfirmed))
     }
@@ -215,7 +219,7 @@ impl Snapshot {
 }
 
 /// The counts of one field when a report was composed.
-pub(super) struct ReportedCounts {
+pub(in crate::engine) struct ReportedCounts {
     snapshot: Snapshot,
     is_in_report: bool,
     /// Whether the field is excluded by the operator or held back.
@@ -224,7 +228,7 @@ pub(super) struct ReportedCounts {
 
 impl ReportedCounts {
     /// Subtracts the counts if they were delivered, or if they must never be sent.
-    pub(super) fn consume(&self, consent: Consent, is_report_delivered: bool) {
+    pub(in crate::engine) fn consume(&self, consent: Consent, is_report_delivered: bool) {
         let counter = self.snapshot.field.counter;
         let may_be_sent = consent.may_be_granted() && !self.is_excluded;
 

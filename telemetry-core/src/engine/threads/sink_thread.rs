@@ -6,18 +6,21 @@ use crate::sink::erased::{DynSink, Opened};
 use crate::{AbsenceCause, Channel, DeliverError, Delivery, Line, OpenError, Receipt};
 
 /// A worker that holds one sink. The sink never leaves that thread, so it does not have to be `Send`.
-pub(super) type SinkThread<C> = Worker<SinkSlot<C>>;
+pub(in crate::engine) type SinkThread<C> = Worker<SinkSlot<C>>;
 
 /// `None` until the sink is opened.
 type SinkSlot<C> = Option<PanicSafe<Box<dyn DynSink<C>>>>;
 
 impl<C: Channel + 'static> SinkThread<C> {
-    pub(super) fn start(threads: &WorkerThreads, in_flight: &InFlight) -> Self {
+    pub(in crate::engine) fn start(threads: &WorkerThreads, in_flight: &InFlight) -> Self {
         threads.start("sink", in_flight)
     }
 
     /// Opens the sink. Returns `Ok(false)` if the host hasn't configured it.
-    pub(super) async fn open(&mut self, open: impl FnOnce() -> Opened<C> + Send + 'static) -> Result<bool, Line> {
+    pub(in crate::engine) async fn open(
+        &mut self,
+        open: impl FnOnce() -> Opened<C> + Send + 'static,
+    ) -> Result<bool, Line> {
         let call = async move |slot: &mut SinkSlot<C>| -> Result<bool, OpenError> {
             *slot = open()?.map(PanicSafe::new);
             Ok(slot.is_some())
@@ -31,7 +34,7 @@ impl<C: Channel + 'static> SinkThread<C> {
     }
 
     /// Calls the sink. The outer error means that the call didn't complete, for example after a timeout or panic.
-    pub(super) async fn deliver(
+    pub(in crate::engine) async fn deliver(
         &mut self,
         delivery: Delivery<C>,
     ) -> Result<Result<Receipt, DeliverError>, AbsenceCause> {
@@ -44,7 +47,7 @@ impl<C: Channel + 'static> SinkThread<C> {
 }
 
 /// Describes a sink call that didn't complete, for the log.
-pub(super) fn describe_call_failure(cause: &AbsenceCause) -> Line {
+pub(in crate::engine) fn describe_call_failure(cause: &AbsenceCause) -> Line {
     match cause {
         AbsenceCause::Late { deadline } => Line::new(format_args!("no response within {} s", deadline.as_secs())),
         cause => Line::new(cause),

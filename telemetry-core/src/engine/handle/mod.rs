@@ -1,19 +1,23 @@
 //! The host's handle to a running telemetry instance.
 
+pub(crate) mod reply;
+pub(super) mod requests;
+pub(crate) mod status;
+
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, mem, process};
 
 use tokio::sync::watch;
 
+use self::reply::Reply;
+use self::requests::Requests;
+use self::status::{Preview, PreviewError, Status};
 use super::consent::Consent;
 use super::consent::choice::HostChoice;
 use super::consent::stored::StoredConsent;
-use super::reply::Reply;
-use super::requests::Requests;
-use super::runtime::TelemetryId;
 use super::state::installation::InstallationId;
-use super::status::{Preview, PreviewError, Status};
+use super::threads::runtime::TelemetryId;
 use crate::panic_safe::thread_named;
 use crate::{Identifier, NotSent, Outcome};
 

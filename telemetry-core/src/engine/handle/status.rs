@@ -5,7 +5,7 @@ use std::time::{Instant, SystemTime};
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
-use super::consent::Consent;
+use crate::engine::consent::Consent;
 use crate::outcome::rfc3339;
 use crate::{Destination, Outcome, Report};
 

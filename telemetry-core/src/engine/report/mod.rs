@@ -1,20 +1,27 @@
 //! The lifecycle of one report: [`Engine::report`] collects, logs and sends it, then updates the counters and schedule.
 
+pub(super) mod collect;
+mod compose;
+pub(crate) mod exclusions;
+pub(super) mod failed_sections;
+pub(crate) mod retry;
+mod send;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::collect::{finish_calls, start_calls};
-use super::compose::compose;
+use self::collect::{finish_calls, start_calls};
+use self::compose::compose;
+use self::failed_sections::warn_of_failed_sections;
+use self::send::Deliveries;
+use super::Engine;
 use super::consent::Consent;
 use super::consent::gate::ReportConsent;
-use super::counters::ReportedCounts;
-use super::failed_sections::warn_of_failed_sections;
-use super::log::{Log, Logged};
-use super::send::Deliveries;
+use super::handle::status::Preview;
+use super::log::{Log, Logged, warnings};
+use super::state::counters::ReportedCounts;
 use super::state::installation::Disclosure;
-use super::status::Preview;
-use super::worker::CALL_TIMEOUT;
-use super::{Engine, warnings};
+use super::threads::worker::CALL_TIMEOUT;
 use crate::{Context, Delay, DeliveryStatus, Disposition, LogEvent, NotSent, Outcome, Report, ReportEvent};
 
 /// How long sinks and observers may take to handle an outcome during shutdown.

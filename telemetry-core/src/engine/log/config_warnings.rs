@@ -1,14 +1,14 @@
 //! Warnings about the host's configuration. Each is logged as soon as the engine can detect the problem.
 
-use super::Engine;
-use super::log::Log;
-use super::worker::{CALL_TIMEOUT, InFlight};
+use super::Log;
+use crate::engine::Engine;
+use crate::engine::threads::worker::{CALL_TIMEOUT, InFlight};
 use crate::sink::erased::Opener;
 use crate::{DeliveryStatus, Line, LogEvent, Outcome};
 
 impl Engine {
     /// Logs the configuration problems that the builder found. They appear after the startup notice.
-    pub(super) async fn log_config_warnings(&self, log: &mut Log<'_>) {
+    pub(in crate::engine) async fn log_config_warnings(&self, log: &mut Log<'_>) {
         for warning in &self.config_warnings {
             if !self.warnings.record_failure(warning) {
                 continue;
@@ -23,7 +23,7 @@ impl Engine {
     }
 
     /// Logs a warning for each remote sink that already expects sending to fail.
-    pub(super) async fn warn_of_remote_obstacles(&self, log: &mut Log<'_>) {
+    pub(in crate::engine) async fn warn_of_remote_obstacles(&self, log: &mut Log<'_>) {
         for sink in &self.registry.sinks {
             let Opener::Remote { obstacle, .. } = sink.opener else { continue };
             let Some(destination) = sink.destination() else { continue };
@@ -38,7 +38,7 @@ impl Engine {
     }
 
     /// Logs one warning for each setting that nothing has read.
-    pub(super) async fn warn_of_unread_settings(&self, outcome: &Outcome, log: &mut Log<'_>) {
+    pub(in crate::engine) async fn warn_of_unread_settings(&self, outcome: &Outcome, log: &mut Log<'_>) {
         let is_sent = matches!(outcome.status, DeliveryStatus::Sent(_));
         for setting in self.settings.unread() {
             // Remote sinks are opened only when sending, so they may not have read their settings yet.

@@ -51,7 +51,7 @@ fn opt_out_variable(product: &str) -> String {
 }
 
 /// Leaks a name to make it `'static`. Each name is leaked only once, however often a host creates its product.
-pub(super) fn intern(name: String) -> &'static str {
+pub(in crate::engine) fn intern(name: String) -> &'static str {
     static NAMES: Mutex<Vec<&'static str>> = Mutex::new(Vec::new());
 
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);

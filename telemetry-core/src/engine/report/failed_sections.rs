@@ -14,11 +14,11 @@
 
 use std::cell::RefCell;
 
-use super::log::Log;
-use super::registry::RegisteredProvider;
+use crate::engine::log::Log;
+use crate::engine::registry::RegisteredProvider;
 use crate::{Absence, AbsenceCause, CollectError, Field, Line, Outcome, Placement};
 
-pub(super) struct FailedSections {
+pub(in crate::engine) struct FailedSections {
     /// The sections and top-level fields whose provider asks a server. The host's own `version` isn't among them.
     server_paths: Vec<&'static str>,
     /// The paths that had failed or were unavailable in the last sent report. They aren't saved across restarts.
@@ -26,7 +26,7 @@ pub(super) struct FailedSections {
 }
 
 impl FailedSections {
-    pub(super) fn new(providers: &[RegisteredProvider]) -> Self {
+    pub(in crate::engine) fn new(providers: &[RegisteredProvider]) -> Self {
         let mut server_paths = Vec::new();
         for provider in providers.iter().filter(|provider| provider.asks_a_server) {
             let section = &provider.declaration;
@@ -39,7 +39,7 @@ impl FailedSections {
     }
 
     /// Records what a sent report omitted, and returns its failed sections.
-    pub(super) fn record(&self, absent: &[Absence]) -> Vec<Absence> {
+    pub(in crate::engine) fn record(&self, absent: &[Absence]) -> Vec<Absence> {
         let earlier_problems = self.last_problems.take();
 
         let mut problems = Vec::new();

@@ -3,12 +3,15 @@
 //! A local sink either *accepts* an event, *refuses* it by design, or *fails*. A report is considered logged if at
 //! least one sink accepted it and none failed. Observers don't affect the result.
 
+mod config_warnings;
+pub(super) mod warnings;
+
 use std::fmt::Display;
 
+use self::warnings::Warnings;
 use super::Engine;
-use super::sink_thread::{SinkThread, describe_call_failure};
-use super::warnings::{self, Warnings};
-use super::worker::CALL_TIMEOUT;
+use super::threads::sink_thread::{SinkThread, describe_call_failure};
+use super::threads::worker::CALL_TIMEOUT;
 use crate::sink::erased::{DynSink, Opened, Opener};
 use crate::text::joined;
 use crate::{

@@ -7,13 +7,13 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 use tokio::time::sleep;
 
-use super::Engine;
-use super::consent::Consent;
-use super::consent::gate::ReportConsent;
-use super::log::{Log, Logged};
-use super::registry::RegisteredSink;
 use super::retry::retry_wait;
-use super::sink_thread::{SinkThread, describe_call_failure};
+use crate::engine::Engine;
+use crate::engine::consent::Consent;
+use crate::engine::consent::gate::ReportConsent;
+use crate::engine::log::{Log, Logged};
+use crate::engine::registry::RegisteredSink;
+use crate::engine::threads::sink_thread::{SinkThread, describe_call_failure};
 use crate::sink::erased::{Open, Opener};
 use crate::text::joined;
 use crate::{
@@ -62,7 +62,11 @@ impl Engine {
     }
 
     /// Returns the idempotency key if the report may be sent now, or the first reason why it can't be.
-    pub(super) fn may_send(&self, report: &Report, consent: &ReportConsent<'_>) -> Result<Identifier, NotSent> {
+    pub(in crate::engine) fn may_send(
+        &self,
+        report: &Report,
+        consent: &ReportConsent<'_>,
+    ) -> Result<Identifier, NotSent> {
         if let Some(why) = self.why_no_destination() {
             return Err(why);
         }
@@ -207,7 +211,7 @@ pub(super) struct Deliveries {
 }
 
 impl Deliveries {
-    pub(super) fn is_accepted(&self) -> bool {
+    pub(in crate::engine) fn is_accepted(&self) -> bool {
         self.results.iter().any(|delivery| delivery.result.is_ok())
     }
 
@@ -217,7 +221,7 @@ impl Deliveries {
     }
 
     /// Returns the overall status. `not_sent` is the reason if sending was skipped or interrupted.
-    pub(super) fn status(&self, not_sent: Option<NotSent>) -> DeliveryStatus {
+    pub(in crate::engine) fn status(&self, not_sent: Option<NotSent>) -> DeliveryStatus {
         let has_begun = self.finished > 0 || self.results.iter().any(|delivery| delivery.attempts > 0);
         if !has_begun {
             return DeliveryStatus::NotSent(not_sent.unwrap_or(NotSent::NoEndpoint));

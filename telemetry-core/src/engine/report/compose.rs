@@ -12,7 +12,7 @@ const MAX_SECTION_BYTES: usize = 64 * 1024;
 const MAX_REPORT_BYTES: usize = 256 * 1024;
 
 /// Composes the report. Sections that are too large are removed from `collected`.
-pub(super) fn compose(collected: &mut Collected) -> Report {
+pub(in crate::engine) fn compose(collected: &mut Collected) -> Report {
     let mut sizes: Vec<_> =
         collected.sections.iter().map(|section| json(std::slice::from_ref(section)).len()).collect();
     while let Some(index) = section_to_drop(&sizes) {
