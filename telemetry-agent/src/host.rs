@@ -13,7 +13,7 @@ use crate::log::{self, Log};
 use crate::options::{Options, Reports, Times, path_warning};
 use crate::sending::SendSettings;
 use crate::signals::StopSignals;
-use crate::state::{self, StateDir, folders};
+use crate::state::{self, StateDir};
 use crate::status::{self, KnownAgent, StatusFiles};
 use crate::system::{self, ELEVATE_ADVICE};
 use crate::{files, node, output};
@@ -49,7 +49,12 @@ fn schedule(options: &Options) -> Result<Schedule, Box<dyn Error>> {
     }
 
     let schedule = Schedule::new(first_report, interval)?;
-    Ok(if spread.is_zero() { schedule } else { schedule.spread(spread, &folders::identity(options)) })
+    Ok(if spread.is_zero() { schedule } else { schedule.spread(spread, &spread_identity(options)) })
+}
+
+/// Returns bytes that identify this machine and node, from which the agent's `--spread` offset is derived.
+fn spread_identity(options: &Options) -> Vec<u8> {
+    [system::machine_identity(), options.node.identity()].concat()
 }
 
 /// Telemetry and its log, configured but not yet started.

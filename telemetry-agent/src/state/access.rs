@@ -12,7 +12,7 @@ use std::time::SystemTime;
 
 use rustix::fs::getxattr;
 
-use super::folders::LOCK;
+use super::LOCK;
 #[cfg(feature = "record-sink")]
 use super::record::RECORD;
 use crate::findings::Problem;
