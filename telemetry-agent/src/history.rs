@@ -12,10 +12,10 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 use telemetry_record_sink::{HeadError, LineKind, Record, RecordedEvent, Sha256};
 
+use crate::brief_outcome::brief;
 use crate::options::{StateDirOption, path_warning};
 use crate::output::{self, aligned, escaped, print};
 use crate::state::record;
-use crate::stored::brief;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecordCommand {
