@@ -18,7 +18,7 @@ use crate::values::day::Day;
 const MAX_LISTED_DIFFERENCES: usize = 20;
 
 /// Recounts all stored reports. The exit code is 1 if the totals were wrong.
-pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, BoxError> {
+pub(crate) async fn run(options: VerifyOptions) -> Result<ExitCode, BoxError> {
     let (location, _) = commands::find_database(&options.database)?;
     let files = options.catalogue.read(&location)?;
 

@@ -17,7 +17,7 @@ use crate::values::day::Day;
 use crate::values::identifier::Key;
 use crate::values::json;
 
-pub(crate) async fn export(options: ExportOptions) -> Result<(), BoxError> {
+pub(crate) async fn run(options: ExportOptions) -> Result<(), BoxError> {
     let (store, key) = open_to_read(&options.database).await?;
     let since = options.since.unwrap_or_default();
 

@@ -1,12 +1,17 @@
 //! `erase`: deletes installations' reports, the matching reports in a date range, or the values of fields.
 
+mod bans;
+mod field;
+mod filters;
+mod outcome;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::bans::lift_bans;
+use self::field::erase_fields;
+use self::filters::{check_definitions, check_negated_values, read_filters};
+use self::outcome::EraseOutcome;
 use super::UNKNOWN_INSTALLATION;
-use super::bans::lift_bans;
-use super::erase_field::erase_fields;
-use super::erase_filters::{check_definitions, check_negated_values, read_filters};
-use super::erase_outcome::EraseOutcome;
 use crate::cli::options::EraseOptions;
 use crate::commands;
 use crate::commands::terminal::{counting_progress, note, print, quantity};
@@ -21,7 +26,7 @@ use crate::store::maintenance::search::find_installations;
 use crate::store::tables::days::day_states::Calendar;
 use crate::values::day::{Day, Days};
 
-pub(crate) async fn erase(mut options: EraseOptions) -> Result<(), BoxError> {
+pub(crate) async fn run(mut options: EraseOptions) -> Result<(), BoxError> {
     // Collected requests can name an installation twice.
     let mut seen = BTreeSet::new();
     options.installation.retain(|identifier| seen.insert(identifier.clone()));

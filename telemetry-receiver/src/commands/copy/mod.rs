@@ -1,6 +1,8 @@
 //! `copy`: merges one database into another.
 
-use super::copy_source::Source;
+mod source;
+
+use self::source::Source;
 use crate::catalogue_sync::command::{check_copy, notes_about_copy};
 use crate::cli::options::CopyOptions;
 use crate::commands::terminal::{note, print, quantity};
@@ -15,7 +17,7 @@ use crate::values::day::Day;
 use crate::values::identifier::Key;
 
 /// Merges one database into another.
-pub(crate) async fn copy(options: CopyOptions) -> Result<(), BoxError> {
+pub(crate) async fn run(options: CopyOptions) -> Result<(), BoxError> {
     let from = existing(Location::read(&options.from)?, "correct --from")?;
     let create = "correct --to, or start a receiver on that file with the source's --key-file to create it";
     let to = existing(Location::read(&options.to)?, create)?;

@@ -14,7 +14,7 @@ use crate::store::database::Store;
 use crate::values::identifier;
 
 /// Writes a new key to a file, or to standard output.
-pub(crate) fn key(file: &Path) -> Result<(), BoxError> {
+pub(crate) fn create(file: &Path) -> Result<(), BoxError> {
     if is_stdio(file) {
         return Ok(print(&identifier::new_secret()?)?);
     }

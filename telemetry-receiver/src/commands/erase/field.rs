@@ -1,7 +1,7 @@
 //! `erase --field`: checks the paths, and says what was erased.
 
 use super::bans::note_bans;
-use super::erase_outcome::EraseOutcome;
+use super::outcome::EraseOutcome;
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::{Kind, derived_fields, total_of_increase};
 use crate::catalogue::sources::CatalogueFiles;
