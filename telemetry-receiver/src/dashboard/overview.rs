@@ -26,35 +26,38 @@ pub(super) struct OverviewTurn {
 }
 
 impl Shared {
-    pub(super) async fn home_page(self: &Arc<Self>, parameters: Parameters) -> Result<Response, PageError> {
+    pub(super) async fn overview_page(self: &Arc<Self>, parameters: Parameters) -> Result<Response, PageError> {
         let url =
             UrlParameters::read(&parameters, &self.dashboard.catalogue.current()).map_err(PageError::bad_request)?;
-        if self.home_pages.contains(&url).await
-            && let Some(response) = self.compute(|shared| shared.render_cached_home(parameters.clone())).await?
+        if self.overviews.contains(&url).await
+            && let Some(response) = self.compute(|shared| shared.render_cached_overview(parameters.clone())).await?
         {
             return Ok(response);
         }
 
-        let (response, incomplete_period) = self.compute_home(parameters.clone()).await?;
+        let (response, incomplete_period) = self.compute_overview(parameters.clone()).await?;
         let Some(period) = incomplete_period else { return Ok(response) };
 
         self.highlights.wait_for(period).await;
-        Ok(self.compute_home(parameters).await?.0)
+        Ok(self.compute_overview(parameters).await?.0)
     }
 
     /// Returns `None` if the cached overview is stale.
-    async fn render_cached_home(self: Arc<Self>, parameters: Parameters) -> Result<Option<Response>, PageError> {
+    async fn render_cached_overview(self: Arc<Self>, parameters: Parameters) -> Result<Option<Response>, PageError> {
         let catalogue = self.catalogue().await?;
         let Some(query) = self.query(&catalogue, &parameters).await? else { return Ok(None) };
 
-        let page = self.home_pages.get(&query, self.dashboard.catalogue_file.as_deref()).await?;
-        Ok(page.map(|page| Html(html::home(&page).into_string()).into_response()))
+        let page = self.overviews.get(&query, self.dashboard.catalogue_file.as_deref()).await?;
+        Ok(page.map(|page| Html(html::overview(&page).into_string()).into_response()))
     }
 
-    /// Runs [`Self::render_home`] on another thread, once it is its turn.
-    async fn compute_home(self: &Arc<Self>, parameters: Parameters) -> Result<(Response, Option<Period>), PageError> {
+    /// Runs [`Self::render_overview`] on another thread, once it is its turn.
+    async fn compute_overview(
+        self: &Arc<Self>,
+        parameters: Parameters,
+    ) -> Result<(Response, Option<Period>), PageError> {
         let turn = self.overview_turn().await;
-        offload::run(Arc::clone(self).render_home(parameters, turn)).await
+        offload::run(Arc::clone(self).render_overview(parameters, turn)).await
     }
 
     pub(super) async fn overview_turn(&self) -> OverviewTurn {
@@ -72,7 +75,7 @@ impl Shared {
     }
 
     /// Renders the overview with the cached highlights. Also returns its period if any have yet to be computed.
-    pub(super) async fn render_home(
+    pub(super) async fn render_overview(
         self: Arc<Self>,
         parameters: Parameters,
         turn: OverviewTurn,
@@ -85,9 +88,9 @@ impl Shared {
 
         let render = async {
             let catalogue_file = self.dashboard.catalogue_file.as_deref();
-            let page = self.home_pages.get_or_read(&query, &self.by_version, catalogue_file).await?;
+            let page = self.overviews.get_or_read(&query, &self.by_version, catalogue_file).await?;
             let incomplete_period = page.cards.lacks_highlights.then_some(query.url.period);
-            Ok((Html(html::home(&page).into_string()).into_response(), incomplete_period))
+            Ok((Html(html::overview(&page).into_string()).into_response(), incomplete_period))
         };
 
         // An unfiltered overview keeps its turn, so that the next visitor finds it in the cache.

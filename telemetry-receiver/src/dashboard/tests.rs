@@ -172,7 +172,7 @@ async fn only_filtered_overviews_of_small_fleets_release_the_lock_early() {
     for (active, version, expected) in [(100_000, "1.0", true), (100_001, "1.0", false), (12, "", false)] {
         store.execute(&format!("UPDATE telemetry_count SET active = {active} WHERE field = '.all'")).await;
         let turn = shared.overview_turn().await;
-        let page = Arc::clone(&shared).render_home(vec![("version".to_owned(), version.to_owned())], turn);
+        let page = Arc::clone(&shared).render_overview(vec![("version".to_owned(), version.to_owned())], turn);
 
         let is_released_early = tokio::select! {
             biased;
@@ -199,7 +199,7 @@ async fn next_turn(shared: &Shared, overview: impl Future + Unpin) -> OverviewTu
 async fn two_filtered_overviews_run_side_by_side_and_leave_a_permit_for_other_pages() {
     let (store, visitor, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
     rollup::run(&store, day(-400)).await.unwrap();
-    let filtered = |turn| Box::pin(Arc::clone(&shared).render_home(vec![("version".into(), "1.0".into())], turn));
+    let filtered = |turn| Box::pin(Arc::clone(&shared).render_overview(vec![("version".into(), "1.0".into())], turn));
 
     let mut first = filtered(shared.overview_turn().await);
     let second = filtered(next_turn(&shared, &mut first).await);

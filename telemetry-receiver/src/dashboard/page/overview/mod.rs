@@ -1,4 +1,4 @@
-//! The overview, which is the dashboard's home page.
+//! The overview, which is the dashboard's first page.
 
 pub(crate) mod cache;
 mod cards;
@@ -41,7 +41,7 @@ const DOWNLOADS: [(&str, &str); 4] =
     [("Installations", "installations"), ("Releases", "releases"), ("Flags", "flags"), ("Numbers", "numbers")];
 
 #[derive(Clone, Debug)]
-pub(crate) struct HomePage {
+pub(crate) struct OverviewPage {
     pub(crate) frame: Frame,
     /// The explanation of figures that are missing because reports have expired.
     pub(crate) expiry_note: Option<String>,
@@ -52,7 +52,7 @@ pub(crate) struct HomePage {
     pub(crate) new_fields: Option<NewFields>,
 }
 
-impl HomePage {
+impl OverviewPage {
     /// Loads the overview. `catalogue_file` is the file that the "New fields" card tells operators to edit.
     pub(crate) async fn read(
         query: &Query<'_>,

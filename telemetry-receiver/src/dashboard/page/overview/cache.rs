@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tokio::sync::Mutex;
 
-use super::HomePage;
+use super::OverviewPage;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::by_version::{ByVersionCache, Source};
@@ -13,16 +13,16 @@ use crate::dashboard::url_parameters::{Period, UrlParameters};
 use crate::values::day::Day;
 
 #[derive(Default)]
-pub(crate) struct HomePageCache(Mutex<HashMap<Period, Cached>>);
+pub(crate) struct OverviewCache(Mutex<HashMap<Period, Cached>>);
 
 struct Cached {
     source: Source,
     /// The wording of dates depends on the current day.
     today: Day,
-    page: HomePage,
+    page: OverviewPage,
 }
 
-impl HomePageCache {
+impl OverviewCache {
     /// Returns whether there is a page for this URL. It may be stale, which only the database can tell.
     pub(in crate::dashboard) async fn contains(&self, url: &UrlParameters) -> bool {
         is_cacheable(url) && self.0.lock().await.contains_key(&url.period)
@@ -33,7 +33,7 @@ impl HomePageCache {
         &self,
         query: &Query<'_>,
         catalogue_file: Option<&Path>,
-    ) -> Result<Option<HomePage>, PageError> {
+    ) -> Result<Option<OverviewPage>, PageError> {
         if !self.contains(&query.url).await {
             return Ok(None);
         }
@@ -52,13 +52,13 @@ impl HomePageCache {
         query: &Query<'_>,
         by_version: &ByVersionCache,
         catalogue_file: Option<&Path>,
-    ) -> Result<HomePage, PageError> {
+    ) -> Result<OverviewPage, PageError> {
         if let Some(page) = self.get(query, catalogue_file).await? {
             return Ok(page);
         }
 
         let today = Day::today();
-        let page = HomePage::read(query, by_version, catalogue_file).await?;
+        let page = OverviewPage::read(query, by_version, catalogue_file).await?;
 
         // Don't cache a page that shows today, as on the first day of data, because every new report changes it.
         // Don't cache one that lacks highlights either, because the next request may find them.
