@@ -10,7 +10,7 @@ use axum::response::{Html, IntoResponse, Response};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
 
 use super::error::PageError;
-use super::page::setup::FirstSteps;
+use super::page::first_steps::FirstSteps;
 use super::url_parameters::{Period, UrlParameters};
 use super::{Parameters, Shared, html};
 use crate::offload;
