@@ -23,10 +23,13 @@ pub(crate) fn lint_all(tally: &mut Tally) {
     }
 }
 
+/// Downloads the standard library of a target, unless the toolchain has it.
+pub(crate) fn install_target(target: &str) -> Result<()> {
+    if is_installed(target)? { Ok(()) } else { add_with_rustup(target) }
+}
+
 fn lint(target: &str) -> Result<()> {
-    if !is_installed(target)? {
-        add_with_rustup(target)?;
-    }
+    install_target(target)?;
 
     let shell = workspace::shell()?;
     let mut clippy = cmd!(shell, "cargo clippy --locked --quiet --keep-going {ALL...} --all-targets --target {target}");

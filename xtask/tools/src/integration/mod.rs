@@ -1,6 +1,7 @@
 //! `cargo xtask integration [CASE]`: builds programs on top of this workspace as its users would, and runs them.
 
 mod agents;
+mod arm64;
 mod c_host;
 mod git;
 mod hosts;
@@ -42,6 +43,8 @@ pub(crate) fn run(tally: &mut Tally, only: Option<Case>) -> Result<()> {
         None => {
             run_hosts(tally);
             run_slow_hosts(tally);
+            // CI and releases leave this one out, because it needs a cross-compiler and QEMU.
+            run_cases(tally, &[Case::Arm64]);
         }
     }
     Ok(())
@@ -83,5 +86,6 @@ fn run_case(case: Case) -> Result<()> {
         Case::CHostSmallest => c_host::fat_lto_library_keeps_registered_sections(),
         Case::HostRing => tls_host::host_with_ring_builds_without_graviola(),
         Case::HostTls => tls_host::host_tls_clients_are_unaffected(),
+        Case::Arm64 => arm64::both_hosts_report_over_https(),
     }
 }
