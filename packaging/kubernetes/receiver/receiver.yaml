@@ -23,7 +23,7 @@ spec:
               app: telemetry-receiver
       containers:
         - name: telemetry-receiver
-          image: telemetry-receiver:0.1.24
+          image: telemetry-receiver:0.1.25
           args: ["serve"]
           env:
             - name: TELEMETRY_RECEIVER_LISTEN
