@@ -50,19 +50,19 @@ impl<T: Clone> Reply<T> {
 }
 
 impl<T> Reply<T> {
-    pub(in crate::engine) fn pending() -> Self {
+    pub(super) fn pending() -> Self {
         let slot = Slot { value: None, wakers: HashMap::new(), last_clone_number: 0 };
         Self { shared: Arc::new(Shared { slot: Mutex::new(slot), completed: Condvar::new() }), clone_number: 0 }
     }
 
-    pub(in crate::engine) fn ready(value: T) -> Self {
+    pub(super) fn ready(value: T) -> Self {
         let reply = Self::pending();
         reply.complete(value);
         reply
     }
 
     /// Sets the value for all clones. Later calls do nothing.
-    pub(in crate::engine) fn complete(&self, value: T) {
+    pub(super) fn complete(&self, value: T) {
         let mut slot = self.slot();
         if slot.value.is_some() {
             return;
