@@ -63,7 +63,10 @@ fn highlight(context: &Context<'_>, field: &Field, table: &ByVersion, version: &
     let group = version.group.as_deref().filter(|group| !hurts_all(group));
 
     let row = group.map_or(version, |group| &group.members);
-    let upgrade = row.upgrade.filter(|_| row.is_highlighted)?;
+    if !row.is_highlighted {
+        return None;
+    }
+    let upgrade = row.upgrade?;
 
     let mut cause = format!("after upgrading to {}", context.value_name(&version.filter));
     if let Some(group) = group {

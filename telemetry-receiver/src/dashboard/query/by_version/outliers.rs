@@ -9,7 +9,7 @@
 //!
 //! An outlier of a rate must also [have a high rate](crate::dashboard::query::counters::rates::is_outlier).
 
-use super::reports::Report;
+use super::pairs::Report;
 use crate::dashboard::query::counters::rates::{Quotient, is_outlier};
 use crate::dashboard::query::totals::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, MIN_GAP_BUCKETS};
 

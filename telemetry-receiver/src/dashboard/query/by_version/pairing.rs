@@ -5,8 +5,8 @@ use std::collections::{BTreeSet, HashMap};
 use croaring::Bitmap;
 
 use super::attribution::VersionReports;
-use super::pairs::Pair;
-use super::reports::{Report, Reports, Rows};
+use super::pairs::{Pair, Report};
+use super::reports::{Reports, Rows};
 use crate::store::sets::columns::mark;
 use crate::values::version::{compare_ignoring_commit, without_build_metadata};
 
@@ -38,7 +38,9 @@ pub(super) struct PairedDays<'r> {
 pub(super) fn select(rows: &Rows, selected: &Bitmap) -> RowsByVersion {
     let mut by_version = vec![Vec::new(); rows.versions.len()];
     for (row, is_selected) in mark(&rows.installations, [(1, selected)]).into_iter().enumerate() {
-        if let Some(of_version) = by_version.get_mut(rows.version(row)).filter(|_| is_selected == 1) {
+        if is_selected == 1
+            && let Some(of_version) = by_version.get_mut(rows.version(row))
+        {
             of_version.push(row as u32);
         }
     }

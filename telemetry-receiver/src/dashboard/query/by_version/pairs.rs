@@ -1,7 +1,20 @@
-//! Sums over reports, and over pairs of an earlier and a later report from the same installation.
+//! A report, a pair of an earlier and a later report from the same installation, and sums over both.
 
-use super::reports::Report;
 use super::{Averages, MIN_COMPARED_REPORTS, MIN_INSTALLATIONS};
+use crate::dashboard::query::counters::rates::Quotient;
+
+/// What one installation reported on one day. Its nodes are combined into one report.
+#[derive(Clone, Copy)]
+pub(super) struct Report {
+    pub(super) installation: u32,
+    pub(super) value: f64,
+    /// The index of the value's bucket.
+    pub(super) bucket: i64,
+    /// The number of days that the report stands for.
+    pub(super) days: f64,
+    /// The value of a rate's denominator.
+    pub(super) denominator: Option<f64>,
+}
 
 #[derive(Clone, Copy)]
 pub(super) struct Pair {
@@ -32,6 +45,14 @@ pub(super) struct PairSums {
 /// Installations with a value above 0 in either report of a pair. It keeps only as many as averages require.
 #[derive(Clone, Default)]
 struct Witnesses(Vec<u32>);
+
+impl Report {
+    /// Returns `None` unless the field is a rate.
+    #[inline]
+    pub(super) fn quotient(&self) -> Option<Quotient> {
+        Some(Quotient { events: self.value, denominator: self.denominator? })
+    }
+}
 
 impl Pair {
     /// Scales both reports of a rate to a common denominator, as the Mantel-Haenszel estimator does. Then only a change

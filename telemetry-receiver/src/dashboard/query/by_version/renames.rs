@@ -45,10 +45,12 @@ fn is_highlighted_from_0(version: &Version) -> bool {
 }
 
 fn is_renamed<'t>(version: &Version, all_labels: impl Iterator<Item = &'t ByVersion>) -> bool {
-    let Some(new) = version.upgrade.filter(|_| is_highlighted_from_0(version)) else { return false };
+    if !is_highlighted_from_0(version) {
+        return false;
+    }
 
     // A label that has only vanished under the filter, as `ok` does on a platform where all jobs fail, wasn't renamed.
     let dropped = all_labels.filter_map(|table| table.row_like(version)).filter(|label| !label.has_any);
     let replaced: f64 = dropped.filter_map(|label| label.upgrade).map(|label| label.before).sum();
-    replaced >= MIN_REPLACED_FRACTION * new.after
+    version.upgrade.is_some_and(|new| replaced >= MIN_REPLACED_FRACTION * new.after)
 }

@@ -7,11 +7,12 @@ use croaring::Bitmap;
 
 use super::attribution::{AttributedDay, VersionReports};
 use super::outliers::{Outliers, isolated_outliers};
+use super::pairs::Report;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::day::{CounterDay, paths};
 use crate::dashboard::query::counters::measure::Measure;
-use crate::dashboard::query::counters::rates::{LeftOut, Quotient};
+use crate::dashboard::query::counters::rates::LeftOut;
 use crate::store::sets::columns::{Column, mark};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, union};
@@ -19,19 +20,6 @@ use crate::values::day::Day;
 
 /// The low bits of a row's mark hold its days, and the others its version.
 const DAY_BITS: u32 = 3;
-
-/// What one installation reported on one day. Its nodes are combined into one report.
-#[derive(Clone, Copy)]
-pub(super) struct Report {
-    pub(super) installation: u32,
-    pub(super) value: f64,
-    /// The index of the value's bucket.
-    pub(super) bucket: i64,
-    /// The number of days that the report stands for.
-    pub(super) days: f64,
-    /// The value of a rate's denominator.
-    pub(super) denominator: Option<f64>,
-}
 
 /// One day's unfiltered reports of a measure.
 pub(super) struct ReportDay {
@@ -69,14 +57,6 @@ pub(super) struct Reports {
     denominator: Option<Arc<Column>>,
     /// The one or two outliers of the whole fleet, which no average or pair includes.
     pub(super) isolated_outliers: Outliers,
-}
-
-impl Report {
-    /// Returns `None` unless the field is a rate.
-    #[inline]
-    pub(super) fn quotient(&self) -> Option<Quotient> {
-        Some(Quotient { events: self.value, denominator: self.denominator? })
-    }
 }
 
 impl ReportDay {

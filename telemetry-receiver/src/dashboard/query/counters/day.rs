@@ -74,9 +74,13 @@ impl<'a> CounterDay<'a> {
         let Some(scale) = counter.kind.scale().filter(|_| counter.is_counter()) else { return Ok(opened) };
 
         opened.stored_sum = query.stored_sums(day, &[&counter.path]).await?.into_values().next();
-        if let Some(stored) = opened.stored_sum.as_ref().filter(|_| can_overflow(counter)) {
+        if !can_overflow(counter) {
+            return Ok(opened);
+        }
+
+        if let Some(stored) = &opened.stored_sum {
             opened.overflows = stored.overflows.clone();
-        } else if can_overflow(counter) {
+        } else {
             opened.numbers().await?;
             opened.overflows = overflows(&Numbers::new(&opened.sets, &counter.path, scale), &opened.reported);
         }

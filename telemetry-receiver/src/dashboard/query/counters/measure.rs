@@ -106,7 +106,9 @@ impl Measure {
 
         let mut days = UsableDays::read(query, counter).await?;
         let mut per = None;
-        if let Some(denominator) = catalogue.denominator(counter).filter(|_| query.audience.sees_totals()) {
+        if query.audience.sees_totals()
+            && let Some(denominator) = catalogue.denominator(counter)
+        {
             let missing = reported.missing_counter();
             let days_of_denominator = UsableDays::read(query, denominator).await?;
 
