@@ -189,9 +189,17 @@ impl Reports {
         (0..self.rows.installations.len()).map(|row| self.get(row))
     }
 
-    /// Returns whether any report of a version has a value above 0.
-    pub(super) fn has_any(&self, version: usize) -> bool {
-        (0..self.rows.installations.len()).any(|row| self.rows.version(row) == version && self.get(row).value > 0.0)
+    /// Returns, for each version, whether any of its reports has a value above 0.
+    pub(super) fn versions_with_any(&self) -> Vec<bool> {
+        let mut has_any = vec![false; self.rows.versions.len()];
+        for (row, report) in self.all().enumerate() {
+            if report.value > 0.0
+                && let Some(version) = has_any.get_mut(self.rows.version(row))
+            {
+                *version = true;
+            }
+        }
+        has_any
     }
 
     fn new(rows: Arc<Rows>, values: Arc<Column>, denominator: Option<Arc<Column>>) -> Self {

@@ -75,12 +75,13 @@ impl<'a> Tally<'a> {
     pub(super) fn add_day(&mut self, day: &TalliedDay<'_>) {
         // A control group is summed only if an upgrade is paired with its day.
         let controls: Vec<_> = day.earlier.iter().map(|days| LazyCell::new(|| ControlGroup::new(*days))).collect();
+        let versions_with_any = LazyCell::new(|| day.reports.versions_with_any());
 
         let versions = day.reports.rows.versions.iter().enumerate();
         for (index, version) in versions.filter(|(index, _)| !day.selected[*index].is_empty()) {
             let row = self.rows.entry(version.sort_key.clone()).or_default();
             let highest = row.add_reports(day, index);
-            row.has_any = row.has_any || row.all.value > 0.0 || day.reports.has_any(index);
+            row.has_any = row.has_any || row.all.value > 0.0 || versions_with_any[index];
 
             let earlier_outliers = Outliers::find(day.all_upgrades(index).map(|pair| pair.before));
             let later_outliers = if day.are_victims(&highest, index) { Outliers::default() } else { highest };
