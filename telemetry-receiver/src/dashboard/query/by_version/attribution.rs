@@ -10,7 +10,6 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::totals::versions::{rows, version_path};
 use crate::policy::ACTIVE_DAYS;
-use crate::store::sets::mask::Mask;
 use crate::store::sets::{ALL, FIRST, OLDEST, persistent, union};
 use crate::values::version::compare_ignoring_commit;
 
@@ -83,10 +82,9 @@ impl<'a> Reader<'a> {
 
         let path = version_path(self.query);
         let newest = self.query.stored_sets(day, &[path]).await?;
-        let candidates = Mask::new(candidates);
         let mut versions = Vec::new();
         for (sort_key, row) in rows(&newest, path) {
-            let installations = candidates.apply(&union(row.values().copied()));
+            let installations = &*union(row.values().copied()) & candidates;
             versions.push(VersionReports {
                 sort_key,
                 names: row.into_keys().map(str::to_owned).collect(),

@@ -8,7 +8,6 @@ use super::reports::Rows;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::segment::Members;
-use crate::store::sets::mask::Mask;
 use crate::store::sets::{ACTIVE, ONE_DAY, persistent};
 use crate::values::day::Day;
 
@@ -56,9 +55,8 @@ impl Census {
             self.overflow_days.insert(rows.day);
         }
 
-        let selected = Mask::new(&selected.installations);
         for version in &rows.versions {
-            let senders = selected.apply(&version.installations);
+            let senders = &version.installations & &selected.installations;
             if senders.is_empty() {
                 continue;
             }
