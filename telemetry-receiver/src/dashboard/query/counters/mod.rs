@@ -204,9 +204,12 @@ async fn open_week<'a>(
     let last = query.timeline.last;
     let mut week = CounterWeek::open(query, measure, counter, last_week).await?;
 
-    let mut values = week.values(last).await?;
-    query.add_omitted_zeros(&mut values, &counter.path, last).await?;
-    comparison.add_to_last_day(values);
+    // The counter's own page and a filter by its week have loaded the values already.
+    if !comparison.selected.has_sets_of(&week_of(&counter.path)) {
+        let mut values = week.values(last).await?;
+        query.add_omitted_zeros(&mut values, &counter.path, last).await?;
+        comparison.add_to_last_day(values);
+    }
     Ok(week)
 }
 
