@@ -223,7 +223,10 @@ impl<'a> CounterWeek<'a> {
     pub(super) async fn coverage(&mut self, days: u64) -> sqlx::Result<Share> {
         let mut coverage = Share::default();
         for (senders, day) in self.days.iter_mut().take(days as usize) {
-            coverage.count += day.ranges().await?.installations(&self.counter.path).and_cardinality(&senders.selected);
+            // An installation is in only one bucket, so their union isn't needed.
+            for (_, in_bucket) in day.ranges().await?.values(&self.counter.path) {
+                coverage.count += in_bucket.and_cardinality(&senders.selected);
+            }
             coverage.of += senders.selected.cardinality();
         }
         Ok(coverage)
