@@ -2,7 +2,7 @@
 //!
 //! That saves a small fleet most of its queries. A large fleet's sets don't all fit, so the least recently used go.
 
-use std::collections::HashMap;
+use hashbrown::HashMap;
 
 use crate::store::sets::Sets;
 use crate::values::day::Day;

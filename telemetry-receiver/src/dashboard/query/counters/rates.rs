@@ -190,6 +190,7 @@ impl Quotient {
 }
 
 impl AddAssign for Quotient {
+    #[inline]
     fn add_assign(&mut self, other: Self) {
         self.events += other.events;
         self.denominator += other.denominator;

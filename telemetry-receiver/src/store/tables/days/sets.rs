@@ -61,14 +61,12 @@ impl Transaction {
 
     /// Loads a day's sets that match an SQL condition. `texts` are bound to `$2` onwards.
     async fn sets_where(&mut self, day: Day, condition: &str, texts: &[&str]) -> sqlx::Result<Sets> {
-        let query = format!("SELECT day, field, value, installations FROM telemetry_set WHERE day = $1 {condition}");
-        let rows: Vec<SetRow> = self.fetch(AssertSqlSafe(query), parameters(&[day], texts)).await?;
+        let query = format!("SELECT field, value, installations FROM telemetry_set WHERE day = $1 {condition}");
 
-        let mut sets = Sets::default();
-        for row in rows {
-            sets.add(&from_column(row.field), &row.value, row.installations.0);
-        }
-        Ok(sets)
+        // A small fleet's page can load 50,000 sets, so even looking up the columns by name would show.
+        let rows: Vec<(String, String, StoredSet)> =
+            self.fetch(AssertSqlSafe(query), parameters(&[day], texts)).await?;
+        Ok(rows.into_iter().map(|(field, value, StoredSet(set))| (from_column(field), value, set)).collect())
     }
 
     /// Loads the sets for these fields over a range of days, omitting days that have none.
