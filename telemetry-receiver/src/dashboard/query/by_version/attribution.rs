@@ -18,6 +18,8 @@ pub(super) struct AttributedDay {
     pub(super) day: KnownDay,
     pub(super) senders: Arc<Bitmap>,
     pub(super) intervals: Intervals,
+    /// The senders that are in any of the `intervals`.
+    pub(super) with_predecessor: Bitmap,
     /// The reports that belong to each version, the oldest version first.
     pub(super) versions: Vec<VersionReports>,
 }
@@ -48,12 +50,13 @@ impl<'a> Reader<'a> {
     pub(super) async fn read(&self, day: KnownDay) -> sqlx::Result<AttributedDay> {
         let senders = self.query.stored_set(day, ALL, "").await?;
         let intervals = self.intervals(day, &senders).await?;
+        let with_predecessor = union(intervals.values()).into_owned();
 
         let versions = match self.attribution {
-            Attribution::Unchanged => self.versions(day, &union(intervals.values())).await?,
+            Attribution::Unchanged => self.versions(day, &with_predecessor).await?,
             Attribution::Named => self.versions(day, &senders).await?,
         };
-        Ok(AttributedDay { day, senders: senders.into(), intervals, versions })
+        Ok(AttributedDay { day, senders: senders.into(), intervals, with_predecessor, versions })
     }
 
     /// Searches the preceding week for each sender's previous report.

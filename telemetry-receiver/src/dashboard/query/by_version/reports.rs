@@ -120,7 +120,7 @@ impl Rows {
     }
 
     fn new(day: AttributedDay, field: &Field, buckets: &Sets, overflows: Bitmap, left_out: &Bitmap) -> Self {
-        let AttributedDay { day, senders: reported, mut intervals, mut versions } = day;
+        let AttributedDay { day, senders: reported, mut intervals, mut with_predecessor, mut versions } = day;
 
         // Products omit counters that are 0, but a missing gauge or increase is unknown.
         let mut senders = &*reported - left_out;
@@ -129,6 +129,7 @@ impl Rows {
         }
         if !field.is_counter() {
             intervals = [(1, senders.clone())].into();
+            with_predecessor = senders.clone();
         }
 
         let unknown = (&*reported - &senders) | &overflows;
@@ -148,7 +149,6 @@ impl Rows {
         };
         let with_field = versions.iter().filter(is_sent_by).map(|version| version.sort_key.clone()).collect();
 
-        let with_predecessor = union(intervals.values()).into_owned();
         Self {
             day: day.day(),
             senders,
