@@ -27,9 +27,10 @@ pub(super) fn is_foreign(content: &[u8]) -> bool {
 }
 
 /// Returns `true` if this is the start of a JSON object or array. Use it for a file that is too large to be a state
-/// file, because parsing it could outlast the timeout.
+/// file, because even decoding it could outlast the timeout.
 pub(super) fn looks_like_json(content: &[u8]) -> bool {
-    decode(content).starts_with(['{', '['])
+    // This skips whitespace, NULs and a byte order mark in any encoding.
+    matches!(content.iter().find(|byte| byte.is_ascii_graphic()), Some(b'{' | b'['))
 }
 
 /// Returns the text without a byte order mark or leading whitespace. Dropping NULs makes ASCII in UTF-16 readable.
