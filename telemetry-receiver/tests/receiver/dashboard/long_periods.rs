@@ -268,7 +268,10 @@ static FREQUENT_RELEASES: LazyLock<Pages> = LazyLock::new(|| {
             lines.push(shop_line(number, 1 + 7 * (53 - week), &version, json!({ "tls": true })));
         }
     }
-    Pages::load(&with_lines(&fields(), &[], lines), &[&YEAR[..], &["/"]].concat())
+
+    // With counters, the overview would have to wait for a year of highlights.
+    let fields = json!([{ "path": "shop.tls", "type": "flag" }]);
+    Pages::load(&with_lines(&fields, &[], lines), &[&YEAR[..], &["/"]].concat())
 });
 
 #[test]
