@@ -29,7 +29,7 @@ pub(super) fn is_foreign(content: &[u8]) -> bool {
 /// Returns `true` if this is the start of a JSON object or array. Use it for a file that is too large to be a state
 /// file, because even decoding it could outlast the timeout.
 pub(super) fn looks_like_json(content: &[u8]) -> bool {
-    // This skips whitespace, NULs and a byte order mark in any encoding.
+    // Whitespace, NULs and a byte order mark have no printable ASCII byte in any encoding.
     matches!(content.iter().find(|byte| byte.is_ascii_graphic()), Some(b'{' | b'['))
 }
 

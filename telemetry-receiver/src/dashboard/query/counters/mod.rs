@@ -193,7 +193,7 @@ impl WeekFigures {
     }
 }
 
-/// Opens a counter's last week, and adds its weekly values to the comparison's last day.
+/// Opens a counter's last week, and adds its weekly values to the comparison's last day unless that has them.
 async fn open_week<'a>(
     query: &'a Query<'a>,
     comparison: &mut Comparison,
@@ -204,7 +204,7 @@ async fn open_week<'a>(
     let last = query.timeline.last;
     let mut week = CounterWeek::open(query, measure, counter, last_week).await?;
 
-    // The counter's own page and a filter by its week have loaded the values already.
+    // The counter's own page and a filter by its week have loaded the whole week already.
     if !comparison.selected.has_sets_of(&week_of(&counter.path)) {
         let mut values = week.values(last).await?;
         query.add_omitted_zeros(&mut values, &counter.path, last).await?;
