@@ -16,8 +16,11 @@ use crate::{cross, integration, libraries, package};
 
 const CARGO_DENY_VERSION: &str = "0.22.3";
 
-/// The slowest integration test binaries. Each gets its own parallel `cargo test` run.
-const SLOWEST_TESTS: [&str; 3] = ["agent", "postgres", "receiver"];
+/// The receiver's integration test binaries, which keep the processor and the disk busy.
+const RECEIVER_TESTS: [&str; 2] = ["postgres", "receiver"];
+
+/// The slowest of the other integration test binaries, which gets its own parallel `cargo test` run.
+const AGENT_TESTS: &str = "agent";
 
 /// Checks formatting, lints all code, and runs the unit tests.
 pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
@@ -144,16 +147,25 @@ fn build_tests(tally: &mut Tally) -> Result<()> {
 }
 
 /// Runs the unit tests, the doctests, and the integration tests in `targets`.
+///
+/// The receiver's tests run last and on their own. The library gives up on a slow disk within seconds, so its tests and
+/// the agent's would fail at random beside them.
 fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>, environment: &AwkwardEnvironment) {
-    let targets = targets.iter().map(String::as_str);
-    let (slowest, others): (Vec<_>, Vec<_>) = targets.partition(|name| SLOWEST_TESTS.contains(name));
+    let variables = environment.variables();
+    let run = |arguments: &[_]| [&ALL[..], arguments].concat();
 
-    let others = others.into_iter().flat_map(|name| ["--test", name]);
-    let mut runs = vec![["--lib", "--bins"].into_iter().chain(others).collect(), vec!["--doc"]];
-    runs.extend(slowest.into_iter().map(|name| vec!["--test", name]));
+    let mut others = vec!["--lib", "--bins"];
+    for name in targets.iter().map(String::as_str) {
+        if name != AGENT_TESTS && !RECEIVER_TESTS.contains(&name) {
+            others.extend(["--test", name]);
+        }
+    }
+    let runs = [run(&others), run(&["--doc"]), run(&["--test", AGENT_TESTS])];
+    tally.tests("Run the unit tests, and test the libraries and the agent", Some("5 min"), &runs, &variables);
 
-    let runs: Vec<_> = runs.iter().map(|run| [&ALL[..], run].concat()).collect();
-    tally.tests("Run all tests", Some("6 min"), &runs, &environment.variables());
+    let runs = RECEIVER_TESTS.map(|name| run(&["--test", name]));
+    tally.tests("Test the receiver", Some("30 min"), &runs, &variables);
+
     start_without_bundled_roots(tally);
     open_pages(tally);
 }
