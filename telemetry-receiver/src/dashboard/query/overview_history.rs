@@ -60,6 +60,6 @@ fn trend_from_counts(query: &Query<'_>, releases: &[RowFilter]) -> Vec<TrendDay>
 }
 
 async fn cohorts_from_counts(query: &Query<'_>) -> sqlx::Result<BTreeMap<Day, Cohort>> {
-    let days = query.snapshot.lock().await.daily_cohorts(query.timeline.last).await?;
+    let days = query.snapshot.daily_cohorts(query.timeline.last).await?;
     Ok(days.iter().map(|daily| (daily.day, Cohort::from_counts(daily))).collect())
 }

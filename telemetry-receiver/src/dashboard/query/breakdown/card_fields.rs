@@ -58,7 +58,7 @@ pub(crate) async fn read_with_highlights<'c>(query: &Query<'c>) -> sqlx::Result<
 
 /// Divides the fields other than counters into batches whose sets may be loaded together.
 pub(crate) async fn read_batches<'f>(query: &Query<'_>, fields: &[&'f Field]) -> sqlx::Result<Vec<Vec<&'f Field>>> {
-    let sizes = query.snapshot.lock().await.field_sizes(query.timeline.last).await?;
+    let sizes = query.snapshot.field_sizes(query.timeline.last).await?;
     let size = |field: &Field| sets_of(field, query.catalogue).iter().filter_map(|path| sizes.get(path)).sum::<i64>();
     Ok(batches(fields.iter().filter(|field| !field.is_counter()).map(|&field| (field, size(field)))))
 }

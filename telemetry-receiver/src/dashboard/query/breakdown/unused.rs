@@ -79,7 +79,7 @@ pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageE
         }
 
         // Any reported use counts, even from a single node or an installation that isn't active yet.
-        let mut counts = query.stored_counts(query.timeline.first..=last, &[&field.path]).await?;
+        let mut counts = query.snapshot.counts(query.timeline.first..=last, &[&field.path]).await?;
         counts.retain(|count| count.nodes > Some(0) && query.accepts_release(&count.release));
         features.retain(|feature| last_use(feature, &counts) < Some(idle_since));
         if features.is_empty() {

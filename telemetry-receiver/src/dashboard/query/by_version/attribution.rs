@@ -48,7 +48,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) async fn read(&self, day: KnownDay) -> sqlx::Result<AttributedDay> {
-        let senders = self.query.stored_set(day, ALL, "").await?;
+        let senders = self.query.snapshot.set(day, ALL, "").await?;
         let intervals = self.intervals(day, &senders).await?;
         let with_predecessor = union(intervals.values()).into_owned();
 
@@ -62,7 +62,7 @@ impl<'a> Reader<'a> {
     /// Searches the preceding week for each sender's previous report.
     async fn intervals(&self, day: KnownDay, senders: &Bitmap) -> sqlx::Result<Intervals> {
         // Without the first reports, the search can end once all others are found.
-        let mut remaining = persistent(senders) - self.query.stored_set(day, FIRST, "").await?;
+        let mut remaining = persistent(senders) - self.query.snapshot.set(day, FIRST, "").await?;
         let day = day.day();
 
         let mut intervals = Intervals::new();
@@ -70,7 +70,7 @@ impl<'a> Reader<'a> {
             if remaining.is_empty() {
                 break;
             }
-            let found = &remaining & &*self.query.stored_sets(earlier, &[ALL]).await?.installations(ALL);
+            let found = &remaining & &*self.query.snapshot.sets(earlier, &[ALL]).await?.installations(ALL);
             remaining -= &found;
             intervals.insert((day - earlier.day()).unsigned_abs(), found);
         }
@@ -84,7 +84,7 @@ impl<'a> Reader<'a> {
         }
 
         let path = version_path(self.query);
-        let newest = self.query.stored_sets(day, &[path]).await?;
+        let newest = self.query.snapshot.sets(day, &[path]).await?;
         let mut versions = Vec::new();
         for (sort_key, row) in rows(&newest, path) {
             let installations = &*union(row.values().copied()) & candidates;
@@ -110,11 +110,11 @@ impl<'a> Reader<'a> {
     /// Restricts each version to the installations whose oldest node ran it on `day`.
     async fn keep_if_oldest_on(&self, day: KnownDay, versions: &mut [VersionReports]) -> sqlx::Result<()> {
         let mut path = OLDEST;
-        let mut sets = self.query.stored_sets(day, &[path]).await?;
+        let mut sets = self.query.snapshot.sets(day, &[path]).await?;
         // Days rolled up by an early release lack this field.
         if sets.values(path).next().is_none() {
             path = version_path(self.query);
-            sets = self.query.stored_sets(day, &[path]).await?;
+            sets = self.query.snapshot.sets(day, &[path]).await?;
         }
 
         let mut oldest = rows(&sets, path);

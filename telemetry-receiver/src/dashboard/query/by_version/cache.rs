@@ -140,9 +140,9 @@ impl ByVersionCache {
     /// Stores an entry. One from another source replaces all others, unless it comes from an older snapshot.
     fn insert(&self, source: &Source, query: &Query<'_>, field: &Field, entry: Entry) {
         let mut cached = self.lock();
-        cached.take_if(|cached| cached.source != *source && cached.opened <= query.opened);
+        cached.take_if(|cached| cached.source != *source && cached.opened <= query.snapshot.opened);
 
-        let empty = || Cached { source: source.clone(), opened: query.opened, entries: HashMap::new() };
+        let empty = || Cached { source: source.clone(), opened: query.snapshot.opened, entries: HashMap::new() };
         let cached = cached.get_or_insert_with(empty);
         if cached.source == *source {
             cached.entries.insert((query.url.period, field.path.clone()), entry);
@@ -162,7 +162,7 @@ impl Tables {
 
 impl Source {
     pub(in crate::dashboard) async fn read(query: &Query<'_>) -> sqlx::Result<Self> {
-        let revision = query.snapshot.lock().await.sets_revision().await?;
+        let revision = query.snapshot.sets_revision().await?;
         Ok(Self { revision, catalogue: Arc::clone(query.catalogue), last: query.timeline.last })
     }
 }

@@ -98,7 +98,7 @@ impl ReportDay {
         for counters in counters.chunks(query.numbers_per_query()) {
             let labels: Vec<_> = counters.iter().copied().filter(|counter| counter.counted_label().is_some()).collect();
             let sets =
-                if labels.is_empty() { Sets::default() } else { query.stored_numbers(day, &paths(&labels)).await? };
+                if labels.is_empty() { Sets::default() } else { query.snapshot.numbers(day, &paths(&labels)).await? };
 
             for counter in counters {
                 let (values, denominator) = match counter.counted_label() {

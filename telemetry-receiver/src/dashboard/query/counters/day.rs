@@ -73,7 +73,7 @@ impl<'a> CounterDay<'a> {
         };
         let Some(scale) = counter.kind.scale().filter(|_| counter.is_counter()) else { return Ok(opened) };
 
-        opened.stored_sum = query.stored_sums(day, &[&counter.path]).await?.into_values().next();
+        opened.stored_sum = query.snapshot.sums(day, &[&counter.path]).await?.into_values().next();
         if !can_overflow(counter) {
             return Ok(opened);
         }
@@ -156,7 +156,7 @@ impl<'a> CounterDay<'a> {
         for labels in measure.labels.chunks(self.query.numbers_per_query()) {
             let mut labels: Vec<_> = labels.iter().collect();
             if can_use_stored {
-                let stored = self.query.stored_sums(self.day, &paths(&labels)).await?;
+                let stored = self.query.snapshot.sums(self.day, &paths(&labels)).await?;
                 by_path.extend(labels.iter().filter_map(|label| {
                     let sum =
                         stored.get(&label.path)?.sum_for(&label.path, label.kind.scale()?, &senders, &self.reported);
@@ -166,7 +166,7 @@ impl<'a> CounterDay<'a> {
             }
 
             if !labels.is_empty() {
-                let sets = self.query.stored_numbers(self.day, &paths(&labels)).await?;
+                let sets = self.query.snapshot.numbers(self.day, &paths(&labels)).await?;
                 let sum = |label: &&Field| Some((label.path.clone(), Numbers::of_field(&sets, label)?.sum(&senders)));
                 by_path.extend(labels.iter().filter_map(sum));
             }
@@ -177,13 +177,13 @@ impl<'a> CounterDay<'a> {
     /// Loads the installations that have an overflow in any of a measure's labels, or in their sum.
     async fn overflows_of_labels(&self, measure: &Measure) -> sqlx::Result<Bitmap> {
         let counters: Vec<_> = measure.labels.iter().chain([&measure.counter]).collect();
-        if let Some(stored) = self.query.stored_overflows(self.day, &paths(&counters)).await? {
+        if let Some(stored) = self.query.snapshot.overflows(self.day, &paths(&counters)).await? {
             return Ok(stored);
         }
 
         let mut found = Bitmap::new();
         for counters in counters.chunks(self.query.numbers_per_query()) {
-            let sets = self.query.stored_numbers(self.day, &paths(counters)).await?;
+            let sets = self.query.snapshot.numbers(self.day, &paths(counters)).await?;
             for numbers in counters.iter().filter_map(|counter| Numbers::of_field(&sets, counter)) {
                 found |= overflows(&numbers, &self.reported);
             }
@@ -194,7 +194,7 @@ impl<'a> CounterDay<'a> {
     /// Loads a field's sets, unless they are cached.
     async fn read(&mut self, field: &str) -> sqlx::Result<()> {
         if self.sets.values(field).next().is_none() {
-            self.sets.merge(self.query.stored_sets(self.day, &[field]).await?);
+            self.sets.merge(self.query.snapshot.sets(self.day, &[field]).await?);
         }
         Ok(())
     }

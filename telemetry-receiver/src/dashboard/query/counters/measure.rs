@@ -100,7 +100,7 @@ impl Measure {
         let mut labels = Vec::new();
         if sum.is_some() {
             labels.extend(catalogue.label_counters_of(reported).into_iter().cloned());
-            let ever_listed = query.deltas.listed_labels(&reported.path);
+            let ever_listed = query.snapshot.listed_labels(&reported.path);
             labels.extend(ever_listed.filter_map(|label| reported.counter_of_former_label(label)));
         }
 
@@ -114,7 +114,7 @@ impl Measure {
 
             // A default also applies to the reports that were stored before the first one with the counter.
             if missing == MissingCounter::Zero
-                && let Some(&first) = query.days_with(&reported.path).await?.first()
+                && let Some(&first) = query.snapshot.days_with(&reported.path).await?.first()
             {
                 days.known.add_before(first, &days_of_denominator.known);
             }
@@ -149,7 +149,7 @@ impl UsableDays {
     async fn read(query: &Query<'_>, field: &Field) -> sqlx::Result<Self> {
         let mut first_complete = Day::EPOCH;
         if field.is_counter()
-            && let Some(last) = query.snapshot.lock().await.last_day_as_gauge(field.reported_path()).await?
+            && let Some(last) = query.snapshot.last_day_as_gauge(field.reported_path()).await?
         {
             first_complete = last + 1;
         }

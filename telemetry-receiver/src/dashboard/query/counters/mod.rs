@@ -219,7 +219,7 @@ async fn label_totals(query: &Query<'_>, field: &Field, known: &KnownDays) -> sq
     let days = known.among(week.clone()).len();
 
     let mut totals = BTreeMap::<_, f64>::new();
-    for count in query.stored_counts(week, &[&field.path]).await? {
+    for count in query.snapshot.counts(week, &[&field.path]).await? {
         if known.get(count.day).is_some() && query.accepts_release(&count.release) {
             *totals.entry(count.value).or_default() += count.sum.unwrap_or_default() / days as f64;
         }

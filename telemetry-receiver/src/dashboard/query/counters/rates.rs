@@ -100,7 +100,7 @@ impl RateSums {
         let last = query.timeline.last;
         let mut lacking = included.clone();
         for day in query.days.among(week_until(last)).into_iter().rev() {
-            let sets = query.stored_sets(day, &[&denominator.path]).await?;
+            let sets = query.snapshot.sets(day, &[&denominator.path]).await?;
             let with_value = sets.installations(&denominator.path);
             lacking -= if day.day() == last { with_value.into_owned() } else { persistent(&with_value) };
             if lacking.is_empty() {

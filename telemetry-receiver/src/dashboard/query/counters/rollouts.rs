@@ -55,8 +55,7 @@ impl Rollouts {
         let days = searched_days(query);
         let Some(first) = days.first() else { return Ok(rollouts) };
         let fields = [version_path(query), OLDEST];
-        let mut versions =
-            query.snapshot.lock().await.values_by_day(first.day()..=query.timeline.last, &fields).await?;
+        let mut versions = query.snapshot.values_by_day(first.day()..=query.timeline.last, &fields).await?;
 
         // Most versions have sent every counter on the first day that is searched, so most days need no sets.
         for day in days.into_iter().rev() {
@@ -110,7 +109,7 @@ impl Rollouts {
     /// Records which of the `undecided` versions reported on a day, and which counters they sent.
     async fn add_day(&mut self, query: &Query<'_>, day: KnownDay, undecided: &BTreeSet<String>) -> sqlx::Result<()> {
         let path = version_path(query);
-        let sets = query.stored_sets(day, &[ALL, path, OLDEST]).await?;
+        let sets = query.snapshot.sets(day, &[ALL, path, OLDEST]).await?;
         let reported = sets.installations(ALL);
 
         let is_undecided = |version: &str| undecided.contains(version);
@@ -127,7 +126,7 @@ impl Rollouts {
                 continue;
             }
 
-            let values = query.stored_sets(day, &[counter]).await?;
+            let values = query.snapshot.sets(day, &[counter]).await?;
             for (version, installations) in without {
                 let certain = installations - &mixed;
                 if values.values(counter).any(|(_, with_value)| with_value.intersect(&certain)) {
@@ -158,7 +157,7 @@ pub(super) async fn running(
     }
 
     let path = version_path(query);
-    let sets = query.stored_sets(day, &[path, OLDEST]).await?;
+    let sets = query.snapshot.sets(day, &[path, OLDEST]).await?;
     for path in [path, OLDEST] {
         running |= &*union(by_version(&sets, path, senders, |version| versions.contains(version)).values());
     }
@@ -184,7 +183,7 @@ async fn with_several_versions(
     versions: &Sets,
     senders: &Bitmap,
 ) -> sqlx::Result<Bitmap> {
-    let reports = query.stored_sets(day, &[REPORTS]).await?;
+    let reports = query.snapshot.sets(day, &[REPORTS]).await?;
     let several = reports.values(REPORTS).filter(|(count, _)| *count != "1").map(|(_, installations)| installations);
     let several = &*union(several) & senders;
     if several.is_empty() {
@@ -197,7 +196,7 @@ async fn with_several_versions(
     // Values carry forward between reports, so the previous day holds the version of the previous report.
     let mut previous = BTreeMap::new();
     if let Some(day_before) = query.days.get(day.day() - 1) {
-        previous = by_version(&query.stored_sets(day_before, &[path]).await?, path, &persistent(&several), |_| true);
+        previous = by_version(&query.snapshot.sets(day_before, &[path]).await?, path, &persistent(&several), |_| true);
     }
 
     let mut mixed = Bitmap::new();

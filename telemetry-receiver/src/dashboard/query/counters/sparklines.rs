@@ -53,13 +53,13 @@ async fn daily_totals(
 ) -> sqlx::Result<DailyTotals> {
     let last = query.timeline.last;
     let known = query.days_of(&counter.path).await?;
-    let amounts = query.snapshot.lock().await.stored_amounts(start..=last, &counter.path).await?;
+    let amounts = query.snapshot.stored_amounts(start..=last, &counter.path).await?;
 
     let mut totals = Vec::new();
     for day in start.through(last) {
         // Stored days that an earlier release counted can lack the amounts of increases.
         let is_stored =
-            query.deltas.has_sum(day, &counter.path) && (amounts.contains_key(&day) || !counter.is_increase());
+            query.snapshot.has_sum(day, &counter.path) && (amounts.contains_key(&day) || !counter.is_increase());
         // The store is unaware of units, so its amount also excludes byte sizes that merely look like overflows.
         let has_valid_amount = is_stored && can_overflow(counter);
 
@@ -82,7 +82,7 @@ async fn daily_totals(
 }
 
 async fn total_from_sets(query: &Query<'_>, counter: &Field, day: KnownDay) -> sqlx::Result<f64> {
-    let sets = query.stored_sets(day, &[ALL, ACTIVE]).await?;
+    let sets = query.snapshot.sets(day, &[ALL, ACTIVE]).await?;
     let reported = Arc::new(sets.installations(ALL).into_owned());
     let senders = &*reported & &*sets.installations(ACTIVE);
 

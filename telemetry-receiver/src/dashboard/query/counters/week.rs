@@ -59,7 +59,7 @@ impl Senders {
 
         let mut week = Vec::new();
         for day in query.days.among(week_until(last)) {
-            let reported = query.stored_sets(day, &[ALL]).await?.installations(ALL).into_owned();
+            let reported = query.snapshot.sets(day, &[ALL]).await?.installations(ALL).into_owned();
             let mut unidentified = reported.clone();
             unidentified.remove_range(..ONE_DAY);
 

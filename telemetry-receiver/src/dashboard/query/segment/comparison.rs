@@ -95,7 +95,7 @@ async fn read_start(query: &Query<'_>, start: Day, fields: &[&str], last_day: &S
 
 /// Explains why the filter can't be evaluated on the last day.
 async fn why_unknown(query: &Query<'_>) -> sqlx::Result<PageError> {
-    if query.snapshot.lock().await.is_upgrading(Day::today()).await? {
+    if query.snapshot.is_upgrading().await? {
         return Ok(PageError::UPGRADING);
     }
 
@@ -114,12 +114,12 @@ async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]
 
     let week_before = start - WEEK;
     if query.days.get(week_before).is_some() && query.timeline.has_reports(week_before) {
-        let stored = query.snapshot.lock().await.fields_on(week_before).await?;
+        let stored = query.snapshot.fields_on(week_before).await?;
         comparable.retain(|field| is_special(field) || stored.contains(*field));
     }
 
     if comparable.iter().any(|field| counter_of_week(field).is_some()) {
-        let mut gauges = query.snapshot.lock().await.former_gauges().await?;
+        let mut gauges = query.snapshot.former_gauges().await?;
         gauges.retain(|_, last_day| *last_day > week_before);
         comparable.retain(|field| counter_of_week(field).is_none_or(|counter| !gauges.contains_key(counter)));
     }

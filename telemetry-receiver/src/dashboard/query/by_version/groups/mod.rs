@@ -106,7 +106,7 @@ async fn candidates(
         let scored: Bitmap = searches.iter().flat_map(|(_, search)| search.installations()).collect();
 
         for fields in fields.chunks(query.numbers_per_query()) {
-            let mut sets = query.stored_sets(day, &paths(fields)).await?;
+            let mut sets = query.snapshot.sets(day, &paths(fields)).await?;
             sets.retain(|_, installations| {
                 *installations &= &scored;
                 !installations.is_empty()
@@ -128,7 +128,7 @@ async fn candidates(
 async fn day_before_release(query: &Query<'_>, names: &[String]) -> sqlx::Result<Option<KnownDay>> {
     let mut first_report = query.timeline.last;
     for name in names {
-        let days = query.snapshot.lock().await.days_with_value(version_path(query), name).await?;
+        let days = query.snapshot.days_with_value(version_path(query), name).await?;
         first_report = days.into_iter().fold(first_report, Day::min);
     }
 
