@@ -2,7 +2,7 @@
 //!
 //! That saves a small fleet most of its queries. A large fleet's sets don't all fit, so the least recently used go.
 
-use hashbrown::HashMap;
+use hashlink::LruCache;
 
 use crate::store::sets::Sets;
 use crate::values::day::Day;
@@ -10,12 +10,9 @@ use crate::values::day::Day;
 /// The limit of one page's cache. It holds a few counters of one day with a million installations.
 const MAX_BYTES: usize = 32 << 20;
 
-#[derive(Default)]
 pub(super) struct SetCache {
-    entries: HashMap<Key, Entry>,
+    entries: LruCache<Key, Sets>,
     bytes: usize,
-    /// Counts the uses of entries, to tell which was used last.
-    clock: u64,
 }
 
 /// Identifies all sets of a field on a day, or only the set of one value.
@@ -24,12 +21,6 @@ pub(super) struct Key {
     day: Day,
     field: String,
     value: Option<String>,
-}
-
-struct Entry {
-    sets: Sets,
-    bytes: usize,
-    last_use: u64,
 }
 
 impl Key {
@@ -44,39 +35,26 @@ impl Key {
 
 impl SetCache {
     pub(super) fn get(&mut self, key: &Key) -> Option<Sets> {
-        let entry = self.entries.get_mut(key)?;
-        self.clock += 1;
-        entry.last_use = self.clock;
-        Some(entry.sets.clone())
+        self.entries.get(key).cloned()
     }
 
     pub(super) fn insert(&mut self, key: Key, sets: Sets) {
-        let bytes = sets.size();
-        self.clock += 1;
-        self.bytes += bytes;
-        if let Some(replaced) = self.entries.insert(key, Entry { sets, bytes, last_use: self.clock }) {
-            self.bytes -= replaced.bytes;
+        self.bytes += sets.size();
+        if let Some(replaced) = self.entries.insert(key, sets) {
+            self.bytes -= replaced.size();
         }
 
-        if self.bytes > MAX_BYTES {
-            self.shrink_to(MAX_BYTES * 3 / 4);
+        while self.bytes > MAX_BYTES
+            && let Some((_, dropped)) = self.entries.remove_lru()
+        {
+            self.bytes -= dropped.size();
         }
     }
+}
 
-    /// Drops the least recently used entries. Making room for several new ones spares sorting them for each.
-    fn shrink_to(&mut self, bytes: usize) {
-        let mut by_use: Vec<_> = self.entries.values().map(|entry| (entry.last_use, entry.bytes)).collect();
-        by_use.sort_unstable();
-
-        let mut last_dropped = 0;
-        for (last_use, size) in by_use {
-            if self.bytes <= bytes {
-                break;
-            }
-            self.bytes -= size;
-            last_dropped = last_use;
-        }
-        self.entries.retain(|_, entry| entry.last_use > last_dropped);
+impl Default for SetCache {
+    fn default() -> Self {
+        Self { entries: LruCache::new_unbounded(), bytes: 0 }
     }
 }
 
@@ -103,6 +81,6 @@ mod tests {
         assert!(cache.get(&first).is_some());
         cache.insert(fourth.clone(), sets);
 
-        assert_eq!([first, second, third, fourth].map(|key| cache.get(&key).is_some()), [true, false, false, true]);
+        assert_eq!([first, second, third, fourth].map(|key| cache.get(&key).is_some()), [true, false, true, true]);
     }
 }
