@@ -95,7 +95,7 @@ impl Highest {
     #[inline]
     pub(super) fn add(&mut self, report: Report) {
         self.count += 1;
-        self.sums += report.quotient().unwrap_or_default();
+        self.sums += report.quotient();
         if report.bucket > self.threshold {
             self.insert(report);
         }
@@ -110,10 +110,10 @@ impl Highest {
         self.reports.truncate(gap.map_or(0, |index| index + 1));
 
         let mut others = self.sums;
-        for quotient in self.reports.iter().filter_map(Report::quotient) {
-            others -= quotient;
+        for report in &self.reports {
+            others -= report.quotient();
         }
-        self.reports.retain(|report| report.quotient().is_none_or(|own| is_outlier(own, others)));
+        self.reports.retain(|report| report.denominator.is_none() || is_outlier(report.quotient(), others));
         Outliers { reports: self.reports, among: self.count }
     }
 

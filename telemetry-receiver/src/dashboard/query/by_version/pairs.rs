@@ -25,11 +25,10 @@ pub(super) struct Pair {
 /// A field's sum over some reports, and what it can be divided by.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Sums {
-    pub(super) value: f64,
+    /// The sum of the values, and that of a rate's denominator. Any other field is divided by the number of days.
+    pub(super) total: Quotient,
     /// The number of days that the reports cover.
     days: f64,
-    /// The sum of a rate's denominator. For any other field, it is the number of days.
-    denominator: f64,
     /// The number of reports with a value above 0. This is the sample size, so it is never weighted.
     pub(super) reports_with_any: u64,
 }
@@ -47,54 +46,48 @@ pub(super) struct PairSums {
 struct Witnesses(Vec<u32>);
 
 impl Report {
-    /// Returns `None` unless the field is a rate.
+    /// Returns the value with a rate's denominator, or else with the number of days.
     #[inline]
-    pub(super) fn quotient(&self) -> Option<Quotient> {
-        Some(Quotient { events: self.value, denominator: self.denominator? })
+    pub(super) fn quotient(&self) -> Quotient {
+        Quotient { events: self.value, denominator: self.denominator.unwrap_or(self.days) }
     }
 }
 
 impl Pair {
-    /// Scales both reports of a rate to a common denominator, as the Mantel-Haenszel estimator does. Then only a change
-    /// in the installation's own rate makes them differ, and not a change in its traffic. Other pairs stay as they are.
-    ///
-    /// 10 of 1,000 and 30 of 3,000 both become 7.5 of 750. If only one report has a denominator, the other one keeps its
-    /// events and this one loses them, so a release that only fails shows as a rise.
+    /// Gives both reports of a rate [a common denominator](Quotient::with_common_denominator). Then only a change in the
+    /// installation's own rate makes them differ, and not a change in its traffic. Other pairs stay as they are.
     #[inline]
     pub(super) fn scaled(self) -> Self {
-        let (Some(before), Some(after)) = (self.before.denominator, self.after.denominator) else { return self };
-
-        let inverse = if before + after > 0.0 { 1.0 / (before + after) } else { 0.0 };
-        let denominator = Some(before * after * inverse);
-        Self {
-            before: Report { value: self.before.value * after * inverse, days: 1.0, denominator, ..self.before },
-            after: Report { value: self.after.value * before * inverse, days: 1.0, denominator, ..self.after },
+        if self.after.denominator.is_none() {
+            return self;
         }
+
+        let [before, after] = Quotient::with_common_denominator(self.before.quotient(), self.after.quotient());
+        let report = |Quotient { events, denominator }, original| Report {
+            value: events,
+            denominator: Some(denominator),
+            days: 1.0,
+            ..original
+        };
+        Self { before: report(before, self.before), after: report(after, self.after) }
     }
 }
 
 impl Sums {
     #[inline]
     pub(super) fn add(&mut self, report: &Report) {
-        self.value += report.value;
+        self.total += report.quotient();
         self.days += report.days;
-        self.denominator += report.denominator.unwrap_or(report.days);
         self.reports_with_any += u64::from(report.value > 0.0);
     }
 
     pub(super) fn per_day(self) -> Option<f64> {
-        (self.days > 0.0).then(|| self.value / self.days)
-    }
-
-    /// Returns a rate, or any other field's sum per day.
-    pub(super) fn quotient(self) -> Option<f64> {
-        (self.denominator > 0.0).then(|| self.value / self.denominator)
+        Quotient { denominator: self.days, ..self.total }.rate()
     }
 
     fn add_weighted(&mut self, other: Self, weight: f64) {
-        self.value += weight * other.value;
+        self.total += other.total * weight;
         self.days += weight * other.days;
-        self.denominator += weight * other.denominator;
         self.reports_with_any += other.reports_with_any;
     }
 }
@@ -128,8 +121,8 @@ impl PairSums {
         }
 
         // If no pair of a rate has a denominator in both reports, its scaled events still have a factor.
-        let [before, after] = [self.before, self.after].map(|sums| sums.quotient().unwrap_or(sums.value));
-        Some(Averages { before, after, has_figures: self.before.quotient().is_some() })
+        let [before, after] = [self.before.total, self.after.total].map(|total| total.rate().unwrap_or(total.events));
+        Some(Averages { before, after, has_figures: self.before.total.rate().is_some() })
     }
 }
 

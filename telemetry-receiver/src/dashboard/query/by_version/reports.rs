@@ -12,7 +12,7 @@ use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::day::{CounterDay, paths};
 use crate::dashboard::query::counters::measure::Measure;
-use crate::dashboard::query::counters::rates::LeftOut;
+use crate::dashboard::query::counters::rates::RateDay;
 use crate::store::sets::columns::{Column, mark};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, union};
@@ -69,19 +69,17 @@ impl ReportDay {
     ) -> sqlx::Result<Self> {
         let day = attributed.day;
         let mut total = CounterDay::open(query, measure, &measure.counter, day, &attributed.senders).await?;
-        let mut per = None;
-        if let Some(denominator) = &measure.per {
-            per = Some(CounterDay::open_alone(query, &denominator.counter, day, &attributed.senders).await?);
+        let mut overflows = total.overflows().clone();
+        let mut left_out = Bitmap::new();
+        let mut denominator = None;
+        if let Some(mut rate) = RateDay::open(measure, &mut total).await? {
+            overflows = rate.overflows();
+            denominator = Some(rate.denominator.numbers().await?.clone());
+            left_out = rate.left_out.all;
         }
+        overflows &= &*attributed.senders;
 
-        let mut overflows = total.overflows() & &*attributed.senders;
-        let mut left_out = LeftOut::default();
-        if let Some(per) = &mut per {
-            overflows |= per.overflows() & &*attributed.senders;
-            left_out = LeftOut::read(measure, &mut total, per).await?;
-        }
-
-        let rows = Arc::new(Rows::new(attributed, &measure.counter, total.ranges().await?, overflows, &left_out.all));
+        let rows = Arc::new(Rows::new(attributed, &measure.counter, total.ranges().await?, overflows, &left_out));
 
         let column = |sets: &Sets, field: &Field| {
             Arc::new(
@@ -89,10 +87,7 @@ impl ReportDay {
             )
         };
         let total = column(total.numbers().await?, &measure.counter);
-        let per = match per.as_mut().zip(measure.per.as_ref()) {
-            Some((values, per)) => Some(column(values.numbers().await?, &per.counter)),
-            None => None,
-        };
+        let per = denominator.zip(measure.per.as_ref()).map(|(sets, per)| column(&sets, &per.counter));
 
         let mut by_counter = Vec::new();
         for counters in counters.chunks(query.numbers_per_query()) {

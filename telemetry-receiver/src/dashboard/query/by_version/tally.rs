@@ -81,7 +81,7 @@ impl<'a> Tally<'a> {
         for (index, version) in versions.filter(|(index, _)| !day.selected[*index].is_empty()) {
             let row = self.rows.entry(version.sort_key.clone()).or_default();
             let highest = row.add_reports(day, index);
-            row.has_any = row.has_any || row.all.value > 0.0 || versions_with_any[index];
+            row.has_any = row.has_any || row.all.total.events > 0.0 || versions_with_any[index];
 
             let earlier_outliers = Outliers::find(day.all_upgrades(index).map(|pair| pair.before));
             let later_outliers = if day.are_victims(&highest, index) { Outliers::default() } else { highest };
@@ -136,10 +136,10 @@ impl<'a> Tally<'a> {
             control,
             is_highlighted: stands_out && !only_grows && self.field.can_be_highlighted(),
             average: row.ordinary.per_day()?,
-            rate: if self.is_rate { row.all.quotient() } else { row.ordinary.quotient() },
-            rate_without_outliers: row.ordinary.quotient(),
+            rate: if self.is_rate { row.all.total.rate() } else { row.ordinary.total.rate() },
+            rate_without_outliers: row.ordinary.total.rate(),
             days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
-            total: row.all.value,
+            total: row.all.total.events,
             installations,
             group: None,
             has_any: row.has_any,

@@ -12,7 +12,7 @@
 //!
 //! An expired day has no rate, because its stored totals include every version.
 
-use std::ops::{AddAssign, SubAssign};
+use std::ops::{AddAssign, Mul, SubAssign};
 
 use croaring::Bitmap;
 
@@ -53,8 +53,8 @@ pub(crate) struct RateSums {
 /// Both counters of a rate on one day.
 pub(in crate::dashboard::query) struct RateDay<'d, 'a> {
     events: &'d mut CounterDay<'a>,
-    denominator: CounterDay<'a>,
-    left_out: LeftOut,
+    pub(in crate::dashboard::query) denominator: CounterDay<'a>,
+    pub(in crate::dashboard::query) left_out: LeftOut,
 }
 
 /// The senders of one day whose reports a rate leaves out.
@@ -147,10 +147,14 @@ impl<'d, 'a> RateDay<'d, 'a> {
         Ok(Some(Self { events, denominator, left_out }))
     }
 
+    /// Returns the installations with an overflow in either counter. Both sums lack them, so that they cover the same reports.
+    pub(in crate::dashboard::query) fn overflows(&self) -> Bitmap {
+        self.events.overflows() | self.denominator.overflows()
+    }
+
     /// Sums both counters over those of the `senders` that the rate includes.
     pub(in crate::dashboard::query) async fn sums(&mut self, senders: &Bitmap) -> sqlx::Result<RateSums> {
-        // An overflow in one counter removes its installation from both sums, so that they cover the same reports.
-        let installations = senders - (&self.left_out.all | self.events.overflows() | self.denominator.overflows());
+        let installations = senders - (self.overflows() | &self.left_out.all);
         let events = self.events.sum(&installations).await?;
         let denominator = self.denominator.sum(&installations).await?;
 
@@ -166,7 +170,7 @@ impl<'d, 'a> RateDay<'d, 'a> {
 
 impl LeftOut {
     /// Decides whom to leave out on the day of these two counters. Only a rate with `per` leaves anybody out.
-    pub(in crate::dashboard::query) async fn read(
+    async fn read(
         measure: &Measure,
         events: &mut CounterDay<'_>,
         denominator: &mut CounterDay<'_>,
@@ -184,8 +188,30 @@ impl LeftOut {
 }
 
 impl Quotient {
-    fn rate(self) -> Option<f64> {
+    /// Returns `None` unless the denominator is above 0.
+    pub(in crate::dashboard::query) fn rate(self) -> Option<f64> {
         (self.denominator > 0.0).then(|| self.events / self.denominator)
+    }
+
+    /// Scales two quotients to a common denominator, as the Mantel-Haenszel estimator does. Their events then differ only
+    /// if their rates do.
+    ///
+    /// 10 of 1,000 and 30 of 3,000 both become 7.5 of 750. If only one has a denominator, the other one keeps its events
+    /// and this one loses them, so a release that only fails shows as a rise.
+    #[inline]
+    pub(in crate::dashboard::query) fn with_common_denominator(one: Self, other: Self) -> [Self; 2] {
+        let both = one.denominator + other.denominator;
+        let inverse = if both > 0.0 { 1.0 / both } else { 0.0 };
+        [one * other.denominator * inverse, other * one.denominator * inverse]
+    }
+}
+
+impl Mul<f64> for Quotient {
+    type Output = Self;
+
+    #[inline]
+    fn mul(self, weight: f64) -> Self {
+        Self { events: self.events * weight, denominator: self.denominator * weight }
     }
 }
 

@@ -64,9 +64,8 @@ impl Scored {
 impl Upgraders {
     pub(in crate::dashboard::query::by_version) fn add(&mut self, pair: &Pair) {
         let sums = self.0.entry(pair.after.installation).or_default();
-        for (sum, report) in [(&mut sums.before, pair.before), (&mut sums.after, pair.after)] {
-            *sum += Quotient { events: report.value, denominator: report.denominator.unwrap_or(report.days) };
-        }
+        sums.before += pair.before.quotient();
+        sums.after += pair.after.quotient();
     }
 
     /// Returns the scores of those that have events and a denominator, in ascending order of their installations.
@@ -87,12 +86,8 @@ impl BeforeAndAfter {
         }
 
         let score = after.events / events - after.denominator / denominator;
-        let scaled_events = [before.events * after.denominator, after.events * before.denominator];
-        Some(Score {
-            installation,
-            score: score as f32,
-            scaled_events: scaled_events.map(|events| (events / denominator) as f32),
-        })
+        let scaled_events = Quotient::with_common_denominator(before, after).map(|scaled| scaled.events as f32);
+        Some(Score { installation, score: score as f32, scaled_events })
     }
 }
 
