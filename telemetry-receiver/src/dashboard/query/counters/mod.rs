@@ -201,14 +201,11 @@ async fn open_week<'a>(
     counter: &'a Field,
     last_week: &[Arc<Senders>],
 ) -> sqlx::Result<CounterWeek<'a>> {
-    let last = query.timeline.last;
-    let mut week = CounterWeek::open(query, measure, counter, last_week).await?;
+    let week = CounterWeek::open(query, measure, counter, last_week).await?;
 
     // The counter's own page and a filter by its week have loaded the whole week already.
     if !comparison.selected.has_sets_of(&week_of(&counter.path)) {
-        let mut values = week.values(last).await?;
-        query.add_omitted_zeros(&mut values, &counter.path, last).await?;
-        comparison.add_to_last_day(values);
+        comparison.add_to_last_day(query.week_from(&week.days(), &counter.path, query.timeline.last).await?);
     }
     Ok(week)
 }

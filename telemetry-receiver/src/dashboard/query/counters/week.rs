@@ -17,12 +17,12 @@ use crate::catalogue::field::Field;
 use crate::dashboard::audience::{MIN_SAMPLE_SIZE, Share};
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::{KnownDay, week_until};
-use crate::dashboard::query::segment::{Segment, weekly_values};
+use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::totals::coverage::CoverageChange;
 use crate::dashboard::query::totals::{
     EarlierOutliers, INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, OutlierGroup, Outliers, Summands, Total,
 };
-use crate::store::sets::{ACTIVE, ALL, ONE_DAY, Sets, persistent};
+use crate::store::sets::{ACTIVE, ALL, ONE_DAY, persistent};
 use crate::values::day::Day;
 
 /// The installations that reported on one day.
@@ -118,14 +118,8 @@ impl<'a> CounterWeek<'a> {
         days.map(|(senders, _)| senders.day.day()).collect()
     }
 
-    /// Loads the counter's weekly values.
-    pub(super) async fn values(&mut self, last: Day) -> sqlx::Result<Sets> {
-        let mut values = Sets::default();
-        for (senders, day) in &mut self.days {
-            let sets = day.ranges().await?;
-            weekly_values::add_day(&mut values, &self.counter.path, sets, &senders.reported, senders.day.day(), last);
-        }
-        Ok(values)
+    pub(super) fn days(&self) -> Vec<KnownDay> {
+        self.days.iter().map(|(senders, _)| senders.day).collect()
     }
 
     /// Loads the total of the `selected` installations, or `None` if none of them reports the counter.
