@@ -1,19 +1,17 @@
 //! "Counters": one card with a row for each counter that is no rate, grouped by section.
 
+use super::counter_rows::{self, FigureNotes, Notes};
 use super::reported::Reported;
 use crate::catalogue::field::Field;
-use crate::dashboard::format::{DASH, TOTAL_DIGITS, Unit, capitalized, long_day, short_day};
+use crate::dashboard::format::{DASH, TOTAL_DIGITS, Unit, capitalized};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::{
-    DAILY_TOTAL, ESTIMATE_FOOTNOTE, amount_cell, in_the_last, note_on_change, shows_estimate, span_of_total,
-    users_cell, users_column,
+    DAILY_TOTAL, ESTIMATE_FOOTNOTE, amount_cell, in_the_last, note_on_change, shows_estimate, users_cell, users_column,
 };
-use crate::dashboard::page::field::highlights;
 use crate::dashboard::page::{Card, Cell, Column, Name, Note, Row, Sparkline, Table, TableKind, Text};
 use crate::dashboard::query::by_version::Tables;
 use crate::dashboard::query::counters::sparklines::Sparklines;
-use crate::dashboard::query::totals::{Total, has_total};
-use crate::values::day::Day;
+use crate::dashboard::query::totals::has_total;
 
 const TITLE: &str = "Counters";
 
@@ -98,7 +96,7 @@ impl<'a> Layout<'a> {
             } else {
                 None
             },
-            has_notes: fields.iter().any(|field| notes.note(context, field) != Note::default()),
+            has_notes: fields.iter().any(|field| note(context, field, &notes) != Note::default()),
             notes,
         }
     }
@@ -136,7 +134,7 @@ impl<'a> Layout<'a> {
             cells.push(Cell::Change { text, is_high: false });
         }
 
-        let note = self.notes.note(context, field);
+        let note = note(context, field, &self.notes);
         let is_pinned = !note.highlights.is_empty();
         if self.has_notes {
             cells.push(Cell::Note(note));
@@ -149,68 +147,20 @@ fn compared_total(context: &Context<'_>, counter: &Field) -> Option<String> {
     context.compared_total(context.counters.total(counter)?)
 }
 
-/// Returns `None` if the counter's total is unknown on every day.
 fn sparkline(context: &Context<'_>, counter: &Field, sparklines: &Sparklines) -> Option<Sparkline> {
-    let totals = sparklines.of(counter)?;
-    let known = totals.iter().filter_map(|(day, total)| Some((*day, (*total)?)));
-    let (day, highest) = known.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
-
-    let highest = Unit::of(counter).amount(highest, TOTAL_DIGITS);
-    let days: Vec<_> = totals.iter().map(|(day, _)| *day).collect();
-    Some(Sparkline {
-        days_without_reports: context.days_without_reports(&days),
-        amounts: totals.iter().map(|(_, total)| *total).collect(),
-        description: format!("Highest daily total: {highest} on {}", long_day(day)),
-    })
+    let format = |total| Unit::of(counter).amount(total, TOTAL_DIGITS);
+    counter_rows::sparkline(context, "total", sparklines.of(counter)?, format)
 }
 
-/// Builds the notes beside the counters' figures. They mention a span of time only if it differs from the card's.
-struct Notes<'a> {
-    by_version: &'a Tables,
-    /// The day in the comparison's heading, which is the earliest of the counters' baselines.
-    baseline_day: Option<Day>,
-    /// The number of days stated in the card's header.
-    days: u64,
-}
-
-impl Notes<'_> {
-    fn note(&self, context: &Context<'_>, field: &Field) -> Note {
-        Note {
-            highlights: highlights::of_field(context, field, self.by_version),
-            texts: self.clauses_about_total(context, field).join(&Text::from("; ")),
-        }
-    }
-
-    fn clauses_about_total(&self, context: &Context<'_>, field: &Field) -> Vec<Vec<Text>> {
-        let mut clauses = Vec::new();
-        let Some(total) = context.counters.total(field) else { return clauses };
-
+fn note(context: &Context<'_>, counter: &Field, notes: &Notes<'_>) -> Note {
+    let mut figure = FigureNotes::default();
+    if let Some(total) = context.counters.total(counter) {
         if !total.outliers.is_empty() {
             let lead = if total.outlier_amount() > total.amount / 2.0 { "mostly outliers:" } else { "includes" };
-            clauses.push(context.outliers_note(lead, field, total));
+            figure.outliers = Some(context.outliers_note(lead, counter, total));
         }
-        if let Some(day) = total.baseline_day
-            && Some(day) != self.baseline_day
-            && context.compared_total(total).is_some()
-        {
-            clauses.push(vec![format!("compared with {}", short_day(day)).into()]);
-        }
-        if let Some(note) = note_on_change(context, field, total) {
-            clauses.push(vec![note.into()]);
-        }
-        clauses.extend(clauses_about_days(context, field, total, self.days));
-        clauses
+        figure.baseline_day = context.compared_total(total).and(total.baseline_day);
+        figure.change = note_on_change(context, counter, total);
     }
-}
-
-/// Says if a counter covers fewer than the `days` of its card, or leaves out an integer overflow.
-pub(super) fn clauses_about_days(context: &Context<'_>, field: &Field, total: &Total, days: u64) -> Vec<Vec<Text>> {
-    let mut clauses = Vec::new();
-    if context.counters.days(field) < days {
-        clauses.push(vec![span_of_total(context, field).into()]);
-    }
-    if !total.overflow_days.is_empty() {
-        clauses.push(vec!["excludes integer overflows".into()]);
-    }
-    clauses
+    notes.note(context, counter, figure)
 }

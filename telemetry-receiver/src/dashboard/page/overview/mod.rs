@@ -3,6 +3,7 @@
 pub(crate) mod cache;
 mod cards;
 mod churn;
+mod counter_rows;
 mod counters;
 mod differences;
 mod field_rows;

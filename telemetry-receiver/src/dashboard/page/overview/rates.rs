@@ -2,27 +2,22 @@
 //!
 //! Such a counter's total and its change are mostly traffic, so the row leads with the rate, and its line is the rate's.
 
-use super::counters::clauses_about_days;
+use super::counter_rows::{self, FigureNotes, Notes};
 use super::reported::Reported;
 use crate::catalogue::field::Field;
-use crate::dashboard::format::{capitalized, long_day, short_day};
+use crate::dashboard::format::capitalized;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::rates::{Rate, factor_cell};
 use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last, users_cell, users_column};
-use crate::dashboard::page::field::highlights;
-use crate::dashboard::page::{Card, Cell, Column, Name, Note, Row, Sparkline, Table, TableKind, Text};
+use crate::dashboard::page::{Card, Cell, Column, Name, Note, Row, Sparkline, Table, TableKind};
 use crate::dashboard::query::by_version::Tables;
+use crate::dashboard::query::counters::Compared;
 use crate::dashboard::query::counters::rates::RateSums;
 use crate::dashboard::query::totals::Total;
-use crate::values::day::Day;
 
 /// What the rows of the card have in common.
 struct Layout<'a> {
-    by_version: &'a Tables,
-    /// The number of days stated in the card's header.
-    days: u64,
-    /// The day in the baseline's heading, which is the earliest of the rates' baselines.
-    baseline_day: Option<Day>,
+    notes: Notes<'a>,
     has_baseline: bool,
 }
 
@@ -38,7 +33,7 @@ pub(super) async fn card(
 
     let compared: Vec<_> = rates.iter().map(|(_, rate)| rate.sums).filter(|sums| sums.baseline.is_some()).collect();
     let baseline_day = compared.iter().filter_map(|sums| sums.baseline_day).min();
-    let layout = Layout { by_version, days, baseline_day, has_baseline: !compared.is_empty() };
+    let layout = Layout { notes: Notes { by_version, baseline_day, days }, has_baseline: !compared.is_empty() };
 
     let mut rows = Vec::new();
     let mut has_lines = false;
@@ -59,7 +54,7 @@ impl Layout<'_> {
     fn columns(&self, context: &Context<'_>) -> Vec<Column> {
         let mut columns = vec![Column::Sparkline, Column::named("Rate")];
         if self.has_baseline {
-            columns.extend(context.comparison_column("Rate on", self.baseline_day, "Overall rate"));
+            columns.extend(context.comparison_column("Rate on", self.notes.baseline_day, "Overall rate"));
             columns.push(Column::named(if context.comparison.is_over_time() { "Change" } else { "Difference" }));
         }
         columns.extend([users_column(context), Column::named(DAILY_TOTAL), Column::Note]);
@@ -91,26 +86,12 @@ impl Layout<'_> {
     }
 
     fn note(&self, context: &Context<'_>, field: &Field, rate: &Rate<'_>) -> Note {
-        let last_week = &rate.sums.last_week;
+        let Compared { last_week, baseline, baseline_day } = rate.sums;
+        let ordinary = rate.without_outliers(last_week.rate(), last_week.rate_without_outliers());
 
-        let mut clauses = Vec::new();
-        if let Some(ordinary) = rate.without_outliers(last_week.rate(), last_week.rate_without_outliers()) {
-            clauses.push(vec![ordinary.into()]);
-        }
-        if let Some(day) = rate.sums.baseline_day
-            && rate.sums.baseline.is_some()
-            && Some(day) != self.baseline_day
-        {
-            clauses.push(vec![format!("compared with {}", short_day(day)).into()]);
-        }
-        if let Some(total) = context.counters.total(field) {
-            clauses.extend(clauses_about_days(context, field, total, self.days));
-        }
-
-        Note {
-            highlights: highlights::of_field(context, field, self.by_version),
-            texts: clauses.join(&Text::from("; ")),
-        }
+        let outliers = ordinary.map(|ordinary| vec![ordinary.into()]);
+        let figure = FigureNotes { outliers, baseline_day: baseline.as_ref().and(*baseline_day), change: None };
+        self.notes.note(context, field, figure)
     }
 }
 
@@ -123,13 +104,6 @@ async fn sparkline(context: &Context<'_>, field: &Field, rate: &Rate<'_>) -> sql
     }
 
     let trend = query.trend_of_counter(measure, field, &Total::default()).await?;
-    let known = trend.iter().filter_map(|day| Some((day.day, day.rate?)));
-    let Some((day, highest)) = known.max_by(|(_, one), (_, other)| one.total_cmp(other)) else { return Ok(None) };
-
-    let days: Vec<_> = trend.iter().map(|day| day.day).collect();
-    Ok(Some(Sparkline {
-        days_without_reports: context.days_without_reports(&days),
-        amounts: trend.iter().map(|day| day.rate).collect(),
-        description: format!("Highest daily rate: {} on {}", rate.format.amount(highest), long_day(day)),
-    }))
+    let rates: Vec<_> = trend.iter().map(|day| (day.day, day.rate)).collect();
+    Ok(counter_rows::sparkline(context, "rate", &rates, |highest| rate.format.amount(highest)))
 }
