@@ -60,7 +60,7 @@ fn highlight(context: &Context<'_>, field: &Field, table: &ByVersion, version: &
     // If the others got worse too, naming only the group would make them look unharmed.
     let hurts_all =
         |group: &Group| version.is_highlighted && group.others.as_ref().is_some_and(|others| others.is_highlighted);
-    let group = version.group.as_deref().filter(|group| !hurts_all(group));
+    let group = table.group_of(version).filter(|group| !hurts_all(group));
 
     let row = group.map_or(version, |group| &group.members);
     if !row.is_highlighted {

@@ -106,10 +106,8 @@ fn columns(
     of_labels: &[Arc<ByVersion>],
     values: &[ValueRow],
 ) -> Vec<LabelColumn> {
-    let rows_of = |version| {
-        let tables = measure.labels.iter().zip(of_labels);
-        tables.filter_map(move |(label, table)| Some((label, table.row_like(version)?)))
-    };
+    let tables = || measure.labels.iter().zip(of_labels);
+    let rows_of = |version| tables().filter_map(move |(label, table)| Some((label, table.row_like(version)?)));
     let versions = all.versions.iter().map(|version| {
         (version, LabelSums::new(rows_of(version).map(|(label, row)| (label, row.total)), version.total))
     });
@@ -122,7 +120,7 @@ fn columns(
 
         let shares = versions.iter().map(|(version, sums)| VersionShare {
             share: events.share_in(sums),
-            is_highlighted: rows_of(version).any(|(label, row)| row.has_highlight() && is_own(label)),
+            is_highlighted: tables().any(|(label, table)| is_own(label) && table.has_highlight(version)),
         });
         columns.push(LabelColumn { heading: events.link(context, &value.name), shares: shares.collect() });
     }

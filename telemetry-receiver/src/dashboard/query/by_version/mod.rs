@@ -70,7 +70,7 @@ use self::attribution::Reader;
 pub(crate) use self::cache::{ByVersionCache, Source, Tables};
 use self::census::Census;
 pub(crate) use self::groups::Group;
-use self::groups::scores::Score;
+use self::groups::scores::ScoresByVersion;
 pub(crate) use self::highlight::HIGHLIGHT_FACTOR;
 use self::pairing::{PairedDays, Pairing, select};
 use self::reports::ReportDay;
@@ -84,7 +84,6 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::filter::{Condition, GONE, LARGEST, counted_field};
 use crate::values::day::{Day, WEEK};
-use crate::values::version::compare_versions;
 
 /// The minimum number of installations for a row. [`Averages`] need this many with a value above 0.
 pub(crate) const MIN_INSTALLATIONS: u64 = 10;
@@ -106,6 +105,8 @@ pub(crate) struct ByVersion {
     pub(crate) versions: Vec<Version>,
     /// The days on which an [overflow](crate::store::sets::integer_overflows) is left out.
     pub(crate) overflow_days: BTreeSet<Day>,
+    /// The installations that each version hurt most, by its sort key. Filtered tables have no groups.
+    groups: BTreeMap<String, Group>,
 }
 
 /// How reports are attributed to versions.
@@ -129,6 +130,7 @@ pub(crate) enum Distortion {
 }
 
 /// A table row: one version, or all of its development builds.
+#[derive(Clone)]
 pub(crate) struct Version {
     pub(crate) filter: RowFilter,
     /// The version, such as `2.10.0`, or `2.11.0-dev` for several development builds.
@@ -149,14 +151,10 @@ pub(crate) struct Version {
     /// The sum of all reports.
     pub(crate) total: f64,
     pub(crate) installations: u64,
-    /// The installations that the version hurt most. Filtered tables have no groups.
-    pub(crate) group: Option<Box<Group>>,
     /// Whether any of the version's reports has a value above 0, whatever the filter.
     has_any: bool,
     /// Identifies the row in other tables. Unlike `name`, it doesn't depend on the filter.
     sort_key: String,
-    /// The scores of those that upgraded, until the search for a group has used them.
-    scores: Vec<Score>,
 }
 
 /// The averages per installation per day, or the rates, for the earlier and the later of paired reports.
@@ -188,33 +186,49 @@ impl ByVersion {
         self.versions.iter().find(|version| version.sort_key == other.sort_key)
     }
 
+    pub(crate) fn group_of(&self, version: &Version) -> Option<&Group> {
+        self.groups.get(&version.sort_key)
+    }
+
+    /// Returns whether a version or its group is highlighted. The version may be from another table.
+    pub(crate) fn has_highlight(&self, version: &Version) -> bool {
+        self.row_like(version).is_some_and(|row| row.is_highlighted) || self.group_of(version).is_some()
+    }
+
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
     /// distort the result.
     async fn read(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let mut tables = Self::read_without_groups(query, Side::Selected, measure, counters).await?;
-        groups::add(query, measure, counters, &mut tables).await?;
-        Ok(tables)
+        let (tables, scores) = Self::read_without_groups(query, Side::Selected, measure, counters).await?;
+        let groups = groups::find(query, measure, counters, &tables, scores).await?;
+        Ok(tables.into_iter().zip(groups).map(|(table, groups)| Self { groups, ..table }).collect())
     }
 
+    /// Returns the tables, and the scores from which each one's groups can be found.
     async fn read_without_groups(
         query: &Query<'_>,
         side: Side,
         measure: &Measure,
         counters: &[&Field],
-    ) -> sqlx::Result<Vec<Self>> {
-        let mut tables = Self::compare(query, side, measure, counters).await?;
+    ) -> sqlx::Result<(Vec<Self>, Vec<ScoresByVersion>)> {
+        let (mut tables, scores) = Self::compare(query, side, measure, counters).await?;
         renames::remove_highlights(query, side, measure, counters, &mut tables).await?;
-        Ok(tables)
+        Ok((tables, scores))
     }
 
     /// Computes each counter's table by itself.
-    async fn compare(query: &Query<'_>, side: Side, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let mut tables = Vec::new();
+    async fn compare(
+        query: &Query<'_>,
+        side: Side,
+        measure: &Measure,
+        counters: &[&Field],
+    ) -> sqlx::Result<(Vec<Self>, Vec<ScoresByVersion>)> {
         if Distortion::find(query, measure).is_some() {
-            return Ok(tables);
+            return Ok(Default::default());
         }
-        let Some(sample) = Sample::choose(query, measure) else { return Ok(tables) };
+        let Some(sample) = Sample::choose(query, measure) else { return Ok(Default::default()) };
 
+        let mut tables = Vec::new();
+        let mut scores = Vec::new();
         let mut attribution = Attribution::Unchanged;
         for counters in counters.chunks(sample.counters_at_once) {
             let (mut census, mut tallies) = add_up(query, side, measure, counters, &sample, attribution).await?;
@@ -224,24 +238,20 @@ impl ByVersion {
             }
 
             for (counter, tally) in counters.iter().zip(tallies) {
-                let mut versions = tally.versions(&census, version_path(query));
-                versions.sort_by(|one, other| compare_versions(&other.name, &one.name));
-
-                let Sample { since, weekdays, .. } = sample;
-                let is_per_day = census.are_days_known();
-                let overflow_days = census.overflow_days.clone();
-                let denominator = measure.denominator(counter).cloned();
-                tables.push(Self { since, weekdays, attribution, is_per_day, denominator, versions, overflow_days });
+                tables.push(Self {
+                    since: sample.since,
+                    weekdays: sample.weekdays,
+                    attribution,
+                    is_per_day: census.are_days_known(),
+                    denominator: measure.denominator(counter).cloned(),
+                    versions: tally.versions(&census, version_path(query)),
+                    overflow_days: census.overflow_days.clone(),
+                    groups: BTreeMap::new(),
+                });
+                scores.push(tally.into_scores());
             }
         }
-        Ok(tables)
-    }
-}
-
-impl Version {
-    /// Returns whether the version or its group is highlighted.
-    pub(crate) fn has_highlight(&self) -> bool {
-        self.is_highlighted || self.group.is_some()
+        Ok((tables, scores))
     }
 }
 

@@ -27,7 +27,7 @@ pub(super) async fn remove_highlights(
 
     let is_missing = |label: &&Field| counters.iter().all(|counter| counter.path != label.path);
     let missing: Vec<_> = measure.labels.iter().filter(is_missing).collect();
-    let other_tables = ByVersion::compare(query, side, measure, &missing).await?;
+    let (other_tables, _) = ByVersion::compare(query, side, measure, &missing).await?;
 
     for &index in &labels {
         for row in 0..tables[index].versions.len() {

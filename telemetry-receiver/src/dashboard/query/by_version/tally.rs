@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::census::{Census, VersionSenders};
 use super::control::ControlGroup;
-use super::groups::scores::{Scored, Upgraders};
+use super::groups::scores::{Scored, ScoresByVersion, Upgraders};
 use super::highlight::{Differences, Moves, is_highlighted};
 use super::outliers::Outliers;
 use super::pairing::{PairedDays, RowsByVersion};
@@ -18,6 +18,7 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::values::day::WEEK;
+use crate::values::version::compare_versions;
 
 /// The running totals of one counter's table.
 pub(super) struct Tally<'a> {
@@ -108,10 +109,17 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Returns the finished rows. `path` is the version field.
+    /// Returns the finished rows, newest version first. `path` is the version field.
     pub(super) fn versions(&self, census: &Census, path: &str) -> Vec<Version> {
         let versions = census.versions.iter().filter(|(sort_key, _)| census.with_field.contains(*sort_key));
-        versions.filter_map(|(sort_key, senders)| self.finish(sort_key, senders, path)).collect()
+        let mut versions: Vec<_> =
+            versions.filter_map(|(sort_key, senders)| self.finish(sort_key, senders, path)).collect();
+        versions.sort_by(|one, other| compare_versions(&other.name, &one.name));
+        versions
+    }
+
+    pub(super) fn into_scores(self) -> ScoresByVersion {
+        self.rows.into_iter().map(|(sort_key, row)| (sort_key, row.upgraders.scores())).collect()
     }
 
     /// Returns `None` if the version has too few installations.
@@ -141,10 +149,8 @@ impl<'a> Tally<'a> {
             days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
             total: row.all.total.events,
             installations,
-            group: None,
             has_any: row.has_any,
             sort_key: sort_key.to_owned(),
-            scores: row.upgraders.scores(),
         })
     }
 }

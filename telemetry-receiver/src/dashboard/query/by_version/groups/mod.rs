@@ -12,12 +12,12 @@
 mod candidate;
 pub(super) mod scores;
 
-use std::collections::BTreeMap;
-use std::mem;
+use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
 use self::candidate::{MIN_SCORES, Search};
+use self::scores::ScoresByVersion;
 use super::{Averages, ByVersion, HIGHLIGHT_FACTOR, Side, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
@@ -39,59 +39,68 @@ pub(crate) struct Group {
     pub(crate) others: Option<Version>,
 }
 
-/// One version's row in one of several tables.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+/// A version's row in one of several tables.
+#[derive(Clone, Copy)]
+struct Place<'t> {
     table: usize,
-    row: usize,
+    version: &'t Version,
 }
 
-/// Adds their groups to the unfiltered `tables` of these `counters` of a measure.
-pub(super) async fn add(
+/// Finds the groups of the unfiltered `tables` of these `counters` of a measure. Each table's are keyed by their version.
+pub(super) async fn find(
     query: &Query<'_>,
     measure: &Measure,
     counters: &[&Field],
-    tables: &mut [ByVersion],
-) -> sqlx::Result<()> {
+    tables: &[ByVersion],
+    scores: Vec<ScoresByVersion>,
+) -> sqlx::Result<Vec<BTreeMap<String, Group>>> {
     // Each filter costs a pass over all days, so the rows with the same candidate are confirmed together.
-    let mut by_filter = BTreeMap::<_, (Selection, Vec<Place>)>::new();
-    for (place, filter) in candidates(query, measure, tables).await? {
+    let mut by_filter = BTreeMap::<_, (Selection, Vec<Place<'_>>)>::new();
+    for (place, filter) in candidates(query, measure, tables, scores).await? {
         by_filter.entry(filter.to_string()).or_insert((filter, Vec::new())).1.push(place);
     }
 
+    let mut groups: Vec<_> = tables.iter().map(|_| BTreeMap::new()).collect();
     for (filter, mut places) in by_filter.into_values() {
         let filtered = query.with_filter(filter.clone()).await?;
 
-        let mut members = filtered_rows(&filtered, Side::Selected, measure, counters, tables, &places).await?;
-        let is_highlighted = |place: &Place| members.get(place).is_some_and(|row| row.is_highlighted);
-        places.retain(is_highlighted);
-        let mut others = filtered_rows(&filtered, Side::Others, measure, counters, tables, &places).await?;
+        let inside = filtered_tables(&filtered, Side::Selected, measure, counters, &places).await?;
+        places.retain(|place| place.row_in(&inside).is_some_and(|row| row.is_highlighted));
+        let outside = filtered_tables(&filtered, Side::Others, measure, counters, &places).await?;
 
         for place in places {
-            let others = others.remove(&place);
-            if let Some(members) = members.remove(&place).filter(|members| is_confirmed(members, others.as_ref())) {
-                let group = Group { filter: filter.clone(), members, others };
-                tables[place.table].versions[place.row].group = Some(Box::new(group));
+            let others = place.row_in(&outside);
+            if let Some(members) = place.row_in(&inside).filter(|members| is_confirmed(members, others)) {
+                let group = Group { filter: filter.clone(), members: members.clone(), others: others.cloned() };
+                groups[place.table].insert(members.sort_key.clone(), group);
             }
         }
     }
-    Ok(())
+    Ok(groups)
 }
 
-/// Proposes a group for each row that has one, and frees the rows' scores.
-async fn candidates(
+impl Place<'_> {
+    /// Returns the version's row in the [filtered tables](filtered_tables), unless that has too few installations.
+    fn row_in(self, tables: &BTreeMap<usize, ByVersion>) -> Option<&Version> {
+        tables.get(&self.table)?.row_like(self.version)
+    }
+}
+
+/// Proposes a group for each row that has one.
+async fn candidates<'t>(
     query: &Query<'_>,
     measure: &Measure,
-    tables: &mut [ByVersion],
-) -> sqlx::Result<Vec<(Place, Selection)>> {
+    tables: &'t [ByVersion],
+    scores: Vec<ScoresByVersion>,
+) -> sqlx::Result<Vec<(Place<'t>, Selection)>> {
     // All tables of a measure have the same versions, so each version's earlier values are loaded once.
     let mut by_version = BTreeMap::<_, Vec<_>>::new();
-    for (table, by_version_of_counter) in tables.iter_mut().enumerate() {
-        for (row, version) in by_version_of_counter.versions.iter_mut().enumerate() {
-            let scores = mem::take(&mut version.scores);
+    for (table, mut scores) in scores.into_iter().enumerate() {
+        for version in &tables[table].versions {
+            let scores = scores.remove(&version.sort_key).unwrap_or_default();
             if version.upgrade.is_some() && scores.len() >= MIN_SCORES {
                 let names: Vec<_> = version.filter.exact_values().map(str::to_owned).collect();
-                by_version.entry(names).or_default().push((Place { table, row }, Search::new(scores)));
+                by_version.entry(names).or_default().push((Place { table, version }, Search::new(scores)));
             }
         }
     }
@@ -138,32 +147,19 @@ async fn day_before_release(query: &Query<'_>, names: &[String]) -> sqlx::Result
     Ok(known.into_iter().find(|day| day.day() >= wanted))
 }
 
-/// Computes the rows at these `places` for one side of the query's filter. A row is missing if that has too few
-/// installations.
-async fn filtered_rows(
+/// Computes the tables of these `places` for one side of the query's filter, keyed by their index.
+async fn filtered_tables(
     query: &Query<'_>,
     side: Side,
     measure: &Measure,
     counters: &[&Field],
-    tables: &[ByVersion],
-    places: &[Place],
-) -> sqlx::Result<BTreeMap<Place, Version>> {
-    let mut indexes: Vec<_> = places.iter().map(|place| place.table).collect();
-    indexes.sort_unstable();
-    indexes.dedup();
-
+    places: &[Place<'_>],
+) -> sqlx::Result<BTreeMap<usize, ByVersion>> {
+    let indexes: BTreeSet<_> = places.iter().map(|place| place.table).collect();
     let wanted: Vec<_> = indexes.iter().map(|index| counters[*index]).collect();
-    let filtered = ByVersion::read_without_groups(query, side, measure, &wanted).await?;
 
-    let mut rows = BTreeMap::new();
-    for (table, filtered) in indexes.into_iter().zip(filtered) {
-        for version in filtered.versions {
-            if let Some(row) = tables[table].versions.iter().position(|other| other.sort_key == version.sort_key) {
-                rows.insert(Place { table, row }, version);
-            }
-        }
-    }
-    Ok(rows)
+    let (tables, _) = ByVersion::read_without_groups(query, side, measure, &wanted).await?;
+    Ok(indexes.into_iter().zip(tables).collect())
 }
 
 /// Returns whether a highlighted group stands out from the other upgraders, and mostly lacks its rise without upgrading.

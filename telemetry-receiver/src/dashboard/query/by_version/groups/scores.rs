@@ -4,6 +4,8 @@
 //! that did. That is 0 without a change, 0.25 for a tripling, and at most 0.5 if the traffic stays the same. An
 //! installation's pairs are correlated, so a score for each pair would let chance pass the test.
 
+use std::collections::BTreeMap;
+
 use hashbrown::HashMap;
 
 use crate::dashboard::query::by_version::pairs::Pair;
@@ -14,6 +16,9 @@ const MAX_SCORED: u64 = 100_000;
 
 /// Multiplying by this spreads consecutive numbers evenly. It is 2³² divided by the golden ratio.
 const SPREAD: u32 = 0x9E37_79B9;
+
+/// The scores of one table's upgraders, by the sort key of the version that they upgraded to.
+pub(in crate::dashboard::query::by_version) type ScoresByVersion = BTreeMap<String, Vec<Score>>;
 
 /// Picks the installations that get a score.
 #[derive(Clone, Copy)]
