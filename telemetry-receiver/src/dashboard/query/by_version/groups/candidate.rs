@@ -7,12 +7,9 @@ use croaring::Bitmap;
 use super::scores::{Score, ScoreSums};
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::Field;
-use crate::dashboard::query::by_version::MIN_INSTALLATIONS;
-use crate::dashboard::query::segment::row_filter::RowFilter;
-use crate::filter::{Condition, Selection, Values};
-use crate::store::sets::{NODES, Sets};
-use crate::values::fields::ANY;
-use crate::values::ranges::Range;
+use crate::dashboard::query::segment::groups::{self, MIN_INSTALLATIONS};
+use crate::filter::Selection;
+use crate::store::sets::Sets;
 
 /// A fleet has about a hundred groups for each field and version, so chance alone often reaches 3.
 const MIN_STANDARD_ERRORS: f64 = 4.5;
@@ -48,8 +45,9 @@ impl Search {
     /// Tries each group of a field. Those that lack the field are on neither side, as with "Invert".
     pub(super) fn try_field(&mut self, catalogue: &Catalogue, field: &Field, sets: &Sets) {
         let all = self.sums(&sets.installations(&field.path));
+        let values = sets.values(&field.path).map(|(value, installations)| (value, installations.cardinality()));
 
-        for condition in conditions(field, sets) {
+        for condition in groups::conditions(field, values) {
             let group = self.sums(&sets.matching(slice::from_ref(&condition)));
             let others = all.without(group);
             if group.installations.min(others.installations) < MIN_INSTALLATIONS {
@@ -58,8 +56,7 @@ impl Search {
 
             let standard_errors = all.lead_of(group);
             let is_best = standard_errors > self.best.as_ref().map_or(MIN_STANDARD_ERRORS, |best| best.standard_errors);
-            let filter = Selection::of(&[condition]);
-            if is_best && filter.as_read_from_url(catalogue).is_ok_and(|read| read == filter) {
+            if is_best && let Some(filter) = groups::filter(condition, catalogue) {
                 let is_promising = group.factor() >= MIN_ESTIMATED_FACTOR * others.factor().max(1.0);
                 self.best = Some(Candidate { filter, standard_errors, is_promising });
             }
@@ -83,26 +80,4 @@ impl Search {
         }
         sums
     }
-}
-
-/// Returns the groups of a field: each value of a flag or a label, or both sides of each bucket limit of a gauge.
-fn conditions(field: &Field, sets: &Sets) -> Vec<Condition> {
-    if field.path == NODES {
-        return RowFilter::clusters().conditions;
-    }
-
-    // A value that few installations have can't be a group. Senders can invent many of those.
-    let values = sets.values(&field.path).filter(|(value, _)| *value != ANY);
-    let Some(scale) = field.kind.scale() else {
-        let common = values.filter(|(_, installations)| installations.cardinality() >= MIN_INSTALLATIONS);
-        return common.map(|(value, _)| Condition::exactly(&field.path, value)).collect();
-    };
-
-    let sides = |limit: i64| {
-        let above =
-            if limit == 0 { Range::above_zero(scale) } else { Range { scale, first: limit + 1, last: i64::MAX } };
-        [Range { scale, first: i64::MIN, last: limit }, above]
-    };
-    let ranges = values.filter_map(|(bucket, _)| bucket.parse().ok()).flat_map(sides);
-    ranges.map(|range| Condition::new(&field.path, Values::Range(range))).collect()
 }

@@ -24,9 +24,9 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::day::paths;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::known_days::KnownDay;
+use crate::dashboard::query::segment::groups;
 use crate::dashboard::query::totals::versions::version_path;
-use crate::filter::{Selection, counted_field};
-use crate::store::sets::NODES;
+use crate::filter::Selection;
 use crate::values::day::{Day, WEEK};
 
 /// The installations that a version hurt more than its other upgraders.
@@ -105,9 +105,8 @@ async fn candidates<'t>(
         }
     }
 
-    let mut fields: Vec<_> = query.catalogue.fields().iter().filter(|field| field.can_describe_group()).collect();
-    fields.retain(|field| ![measure.counter.path.as_str(), query.catalogue.release(), NODES].contains(&&*field.path));
-    fields.extend(counted_field(query.catalogue, NODES));
+    let mut fields = groups::fields(query.catalogue);
+    fields.retain(|field| field.path != measure.counter.path);
 
     let mut candidates = Vec::new();
     for (names, mut searches) in by_version {
