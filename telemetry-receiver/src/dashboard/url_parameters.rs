@@ -1,7 +1,7 @@
 //! Parses and formats the query string: the period, the filters, the baseline and a download's table.
 
 use std::collections::BTreeSet;
-use std::{fmt, iter};
+use std::fmt;
 
 use crate::catalogue::Catalogue;
 use crate::filter::{
@@ -150,10 +150,10 @@ impl UrlParameters {
 
 /// Counts the different counters in a filter, including those inside `_ever` and the other history groups.
 fn counters_in(selection: &Selection, catalogue: &Catalogue) -> usize {
-    let nested: Vec<_> = HISTORY_GROUPS.into_iter().flat_map(|group| selection.nested(group, catalogue)).collect();
-    let conditions = iter::once(selection).chain(&nested).flat_map(Selection::conditions);
+    let selection = selection.flattened(catalogue);
+    let paths = selection.conditions().iter().flat_map(Condition::fields);
 
-    let fields = conditions.flat_map(Condition::fields).filter_map(|path| field_of_sets(catalogue, path));
+    let fields = paths.filter_map(|path| field_of_sets(catalogue, path));
     fields.filter(|field| field.is_counter()).map(|counter| &counter.path).collect::<BTreeSet<_>>().len()
 }
 

@@ -81,6 +81,15 @@ impl Selection {
         Self::read(self.texts(DOWNGRADED).map(|text| (VERSION, text)), catalogue)
     }
 
+    /// Returns the conditions together with those nested in `_ever`, `_back` and the like.
+    ///
+    /// The result shows which fields and values the filter depends on. It doesn't select the same installations.
+    pub(crate) fn flattened(&self, catalogue: &Catalogue) -> Self {
+        let histories = HISTORY_GROUPS.map(|group| self.nested(group, catalogue));
+        let nested = histories.into_iter().chain([self.downgraded(catalogue)]).flatten();
+        Self(self.0.iter().cloned().chain(nested.flat_map(|nested| nested.0)).collect())
+    }
+
     /// Returns the raw parameter values for a group's special field such as [`LEFT`].
     pub(crate) fn texts(&self, group: &'static str) -> impl Iterator<Item = &str> {
         let values = self.0.iter().flat_map(|condition| &condition.values);
@@ -128,11 +137,9 @@ impl Selection {
     ///
     /// The filter isn't shortened likewise, because it would then select other versions too, and `erase` would delete them.
     pub(crate) fn shortened_version(&self, catalogue: &Catalogue) -> Option<ShortenedVersion> {
-        let histories = HISTORY_GROUPS.map(|group| self.nested(group, catalogue));
-        let nested: Vec<_> = histories.into_iter().chain([self.downgraded(catalogue)]).flatten().collect();
-        let conditions = self.0.iter().chain(nested.iter().flat_map(Self::conditions));
-
-        conditions
+        self.flattened(catalogue)
+            .conditions()
+            .iter()
             .filter(|condition| !condition.is_negated)
             .flat_map(|condition| &condition.values)
             .filter(|(path, _)| counted_field(catalogue, path).is_some_and(|field| field.kind == Kind::Version))

@@ -175,6 +175,9 @@ fn page_says_why_a_filter_hides_the_versions() {
 
     for (filter, reason) in [
         ("shop.orders=1..", "because the filter selects by the values that would be compared."),
+        ("_ever=shop.orders:1..", "because the filter selects by the values that would be compared."),
+        ("_ever=shop.failures:1..", "because the filter selects by the values that would be compared."),
+        ("_never=shop.failures:0", "because the filter selects by the values that would be compared."),
         ("_week=_reports:1..", "because the filter selects by a week's events"),
         ("_gone=false", "because the filter shows installations on one day only."),
         ("shop.arm=true", "No version has 10 installations that match the filter"),

@@ -265,7 +265,7 @@ impl Averages {
 impl Distortion {
     /// Returns `None` if the page's filter allows a table of this measure.
     pub(crate) fn find(query: &Query<'_>, measure: &Measure) -> Option<Self> {
-        let selection = &query.url.selection;
+        let selection = query.url.selection.flattened(query.catalogue);
         let is_filtered_by = |counted: &Field| {
             let paths = selection.conditions().iter().flat_map(Condition::fields);
             let mut fields = paths.filter_map(|path| counted_field(query.catalogue, path));
