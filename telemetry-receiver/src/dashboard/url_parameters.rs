@@ -116,12 +116,7 @@ impl UrlParameters {
         }
 
         let selection = Selection::read(filters, catalogue).map_err(|cause| format!("Invalid filter: {cause}"))?;
-        let counters = counters_in(&selection, catalogue);
-        if counters > MAX_FILTERED_COUNTERS {
-            return Err(format!(
-                "Invalid filter: it has {counters} counters, but the limit is {MAX_FILTERED_COUNTERS}"
-            ));
-        }
+        check_counters(&selection, catalogue)?;
         Ok(Self { period, selection, compares_with_start })
     }
 
@@ -148,13 +143,18 @@ impl UrlParameters {
     }
 }
 
-/// Counts the different counters in a filter, including those inside `_ever` and the other history groups.
-fn counters_in(selection: &Selection, catalogue: &Catalogue) -> usize {
+/// Refuses a filter with too many different counters, including those inside `_ever` and the other history groups.
+pub(super) fn check_counters(selection: &Selection, catalogue: &Catalogue) -> Result<(), String> {
     let selection = selection.flattened(catalogue);
     let paths = selection.conditions().iter().flat_map(Condition::fields);
-
     let fields = paths.filter_map(|path| field_of_sets(catalogue, path));
-    fields.filter(|field| field.is_counter()).map(|counter| &counter.path).collect::<BTreeSet<_>>().len()
+
+    let counters =
+        fields.filter(|field| field.is_counter()).map(|counter| &counter.path).collect::<BTreeSet<_>>().len();
+    if counters > MAX_FILTERED_COUNTERS {
+        return Err(format!("Invalid filter: it has {counters} counters, but the limit is {MAX_FILTERED_COUNTERS}"));
+    }
+    Ok(())
 }
 
 /// Writes the query string, which is a relative link and so also works behind a proxy.

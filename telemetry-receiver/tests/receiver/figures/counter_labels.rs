@@ -132,6 +132,25 @@ fn filter_is_limited_to_eight_counters() {
 }
 
 #[test]
+fn page_at_the_limit_of_counters_offers_no_link_with_a_ninth() {
+    let labels = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    let lines = shop_lines(1..=3, 1..=15, |_, _| ("1.0.0", json!({ "searches": {}, "orders": 1, "arm": true })));
+    let receiver = with_lines(&fields_with(&labels), &[], lines);
+    let filter = labels.map(|label| format!("_never=shop.searches%5B{label}%5D:1..")).join("&");
+
+    let overview = receiver.page(&format!("/?{filter}"));
+    let orders = receiver.page(&format!("/fields/shop.orders?{filter}"));
+    assert_eq!(orders.row("Distribution", "Any"), "3 of 3 | 3 of 3 | 3");
+
+    let links = [overview, orders].into_iter().flat_map(|page| page.links());
+    let counts: Vec<_> = links.filter(|link| link.count().is_some()).collect();
+    assert!(counts.iter().any(|link| link.url.contains("shop.arm=true")));
+    for link in counts {
+        assert_eq!(receiver.get(&link.url).status, 200, "{}", link.url);
+    }
+}
+
+#[test]
 fn listed_labels_keep_their_order() {
     let order = ["250ms", "1s", "10s"];
     let lines = shop_lines(1..=30, 1..=15, |number, _| {
