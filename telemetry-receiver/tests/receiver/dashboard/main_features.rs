@@ -83,7 +83,7 @@ fn filtered_overview_shows_installations_that_switched_in_and_out() {
     // `_left` selects a fixed set of installations, so `vs=start` shows the same ones before they switched.
     let former = receiver.page("/fields/shop.storage?_left=shop.storage:disk&vs=start");
     assert_eq!(former.counts("Distribution", "disk"), [12, 0, 12, 12]);
-    assert_eq!(former.texts(".chip"), ["Stopped using: Shop › Storage: disk since 30 November ✕"]);
+    assert_eq!(former.texts(".chip"), ["Stopped using: Shop › Storage (disk) since 30 November ✕"]);
 
     for (filter, installations) in [("_new=true", "6"), ("_new=false", "27"), ("_largest=true", "4")] {
         assert_eq!(receiver.page(&format!("/?{filter}")).number("Active installations on"), installations, "{filter}");

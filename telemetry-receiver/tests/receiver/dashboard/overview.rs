@@ -241,6 +241,22 @@ fn flag_label_and_version_filter_chips_can_be_inverted() {
 }
 
 #[test]
+fn negated_chip_names_the_values_that_remain() {
+    let receiver = with_backends(&[]);
+
+    for (filter, name) in [
+        ("_not=_oldest:..2.0", "Release: newer than 2.0 ✕"),
+        ("_not=version:2.0..", "Release: older than 2.0 ✕"),
+        ("_not=shop.users:9..", "Shop › Users: Up to 8 ✕"),
+        ("_not=shop.users:0..8", "Shop › Users: Over 8 ✕"),
+        ("_not=shop.users:1..", "Shop › Users: None ✕"),
+        ("_not=shop.backends:sftp&_not=shop.backends:s3", "Shop › Backends: not sftp and not s3 ✕"),
+    ] {
+        assert_eq!(receiver.page(&format!("/?{filter}")).texts(".chip"), [name]);
+    }
+}
+
+#[test]
 fn inverted_filter_chip_keeps_its_place() {
     let page = with_backends(&[]).page("/?shop.sso=true&version=2.0");
 

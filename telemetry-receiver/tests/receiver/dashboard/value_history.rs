@@ -225,7 +225,7 @@ fn ever_used_is_a_link_that_inverts_to_never_used() {
     let ever = follow("/fields/shop.pages?period=30d", "_ever=");
     let never = follow(&ever.url, "_never=");
     assert_eq!([&ever, &never].map(|page| page.number("Active installations")), ["3", "7"]);
-    assert_contains(&never.texts(".chip")[0], "Never used: Shop › Pages: Any since");
+    assert_contains(&never.texts(".chip")[0], "Never used: Shop › Pages since");
     assert_eq!(follow(&never.url, "_ever=").url, ever.url);
 
     assert_eq!(selected(&receiver, "shop.ocr=true&_never=shop.pages:1..&period=30d"), "4");
@@ -247,12 +247,13 @@ fn history_filter_names_each_of_its_fields() {
 
     for (filter, name) in [
         ("_never=shop.sso:true&_never=shop.tls:true", "Never used together: SSO and TLS since"),
-        ("_ever=shop.sso:true&_ever=shop.tls:false", "Ever used together: SSO and TLS: No since"),
-        ("_left=shop.pages:1..&_left=shop.tls:true", "Stopped using together: Pages: Any and TLS since"),
+        ("_ever=shop.sso:true&_ever=shop.tls:false", "Ever used together: SSO and TLS (No) since"),
+        ("_left=shop.pages:1..&_left=shop.tls:true", "Stopped using together: Pages and TLS since"),
         ("_omitted=shop.sso:true&_omitted=shop.tls:true", "No longer reported together: SSO and TLS since"),
         // These select a single row of a field's page.
-        ("_ever=shop.os:Debian&_ever=shop.osVersion:12", "Ever used: System: Debian 12 since"),
-        ("_ever=shop.os:Debian&_ever=shop.os:Alpine", "Ever used: System: Debian or Alpine since"),
+        ("_ever=shop.pages:5..8", "Ever used: Pages (5 to 8) since"),
+        ("_ever=shop.os:Debian&_ever=shop.osVersion:12", "Ever used: System (Debian 12) since"),
+        ("_ever=shop.os:Debian&_ever=shop.os:Alpine", "Ever used: System (Debian or Alpine) since"),
     ] {
         assert_contains(&receiver.page(&format!("/?{filter}")).texts(".chip")[0], name);
     }
