@@ -43,6 +43,11 @@ impl<'a> SheetRow<'a> {
         self.count(column, share.map(|share| share.count)).percent(column, share)
     }
 
+    /// Like [`Self::share`], for a cell whose share was [removed](super::Cell::remove_share).
+    pub(super) fn count_without_share(self, column: &str, share: Option<Share>) -> Self {
+        self.count(column, share.map(|share| share.count)).percent(column, None)
+    }
+
     /// Appends the count and the percentage of a [tinted cell](Context::tinted_cell), which shows only one of them.
     pub(super) fn tinted(self, column: &str, share: Share) -> Self {
         match (self.context.tinted_figure(share), self.context.audience()) {

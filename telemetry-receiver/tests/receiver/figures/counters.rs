@@ -9,7 +9,7 @@ use telemetry_testkit::{DashboardPage, wait_until};
 
 use crate::fixtures::catalogues::change_catalogue;
 use crate::fixtures::{shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, assert_contains, exported, report};
+use crate::support::{TestReceiver, assert_contains, exported, report, sheets};
 
 /// Starts a receiver with 15 days of the `shop.sales` counter, whose values come from `sales(installation, days_ago)`.
 fn with_sales_counter(
@@ -596,4 +596,29 @@ fn users_have_no_percentage_if_the_product_omits_zeros() {
 
     let public = with_lines(&fields, &["--public"], lines).page("/fields/shop.exports");
     assert_eq!(public.figure("Installations with any"), "30 | in the last 2 days");
+}
+
+#[test]
+fn downloads_have_no_percentage_of_users_if_the_product_omits_zeros() {
+    let fields = json!([{ "path": "shop.exports", "type": "count", "accumulates": true }]);
+    let lines = shop_lines(1..=100, 1..=15, |number, _| {
+        let version = if number % 2 == 0 { "2.0.0" } else { "1.0.0" };
+        (version, if number <= 60 { json!({ "exports": 1 }) } else { json!({}) })
+    });
+    // A counter has "By release" only on a public dashboard.
+    let receiver = with_lines(&fields, &["--public"], lines);
+    let first_row =
+        |table: &str| receiver.get(&format!("/api/v1/fields/shop.exports.json?table={table}")).json()[0].take();
+
+    let any = first_row("distribution");
+    assert_eq!(any["installations"], 60);
+    assert_eq!(any["installations_percent"], Value::Null);
+    assert_eq!(any["baseline_percent"], Value::Null);
+
+    let release = first_row("by-release");
+    assert_eq!(release["using"], 30);
+    assert_eq!(release["using_percent"], Value::Null);
+
+    let chart_sheet = &sheets(&receiver.get("/api/v1/fields/shop.exports.xlsx").bytes)[1];
+    assert_eq!(*chart_sheet.iter().find(|row| row[0] == "Any").unwrap(), ["Any", "60", "60"]);
 }

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Details, Distributions, is_counted_feature, line_of};
-use crate::catalogue::field::Kind;
+use crate::catalogue::field::{Field, Kind};
 use crate::dashboard::audience::Share;
 use crate::dashboard::page::context::Context;
+use crate::dashboard::page::counters::lacks_zeros;
 use crate::dashboard::page::{Colour, Priority, largest};
 use crate::dashboard::query::breakdown::{self, unused};
 use crate::dashboard::query::lifecycle::value_history::Changes;
@@ -163,6 +164,11 @@ impl Details<'_> {
 }
 
 impl ValueRow {
+    /// Returns whether the row's counts are shown with their share. That of a counter's users can [say nothing](lacks_zeros).
+    pub(crate) fn has_share(&self, context: &Context<'_>, field: &Field) -> bool {
+        self.filter != RowFilter::users(field) || !lacks_zeros(context, field)
+    }
+
     /// Returns whether any installation has or had this value.
     fn occurs(&self) -> bool {
         self.max_installations() > 0
