@@ -235,6 +235,35 @@ fn ever_used_is_a_link_that_inverts_to_never_used() {
 }
 
 #[test]
+fn counter_history_excludes_values_that_are_carried_into_the_period() {
+    let fields = json!([
+        { "path": "shop.exports", "type": "count", "accumulates": true },
+        { "path": "shop.formats", "type": "counts", "accumulates": true },
+    ]);
+
+    // Seven shops report on different weekdays. Only the first exports in the period, on its sixth day.
+    let mut lines = Vec::new();
+    for number in 1..=7 {
+        lines.extend(shop_lines(number..=number, (number as u64 + 16..=45).step_by(7), |_, days_ago| {
+            let is_exporting = days_ago > 29 || (number == 1 && days_ago == 24);
+            let formats = if is_exporting { json!({ "csv": 5 }) } else { json!({}) };
+            ("1.0.0", json!({ "exports": if is_exporting { 5 } else { 0 }, "formats": formats }))
+        }));
+    }
+    lines.extend(shop_lines(1..=8, [15, 8, 1], |_, _| ("1.0.0", json!({ "exports": 0, "formats": { "pdf": 1 } }))));
+    let receiver = with_lines(&fields, &[], lines);
+
+    for (field, row, filter) in [("exports", "Any", "exports:1.."), ("formats", "csv", "formats:csv")] {
+        let rows = receiver.get(&format!("/api/v1/fields/shop.{field}.json?table=distribution&period=30d")).json();
+        let row = rows.as_array().unwrap().iter().find(|found| found["value"] == row).unwrap();
+
+        assert_eq!(row["ever_used"], 1, "{field}");
+        assert_eq!(selected(&receiver, &format!("_ever=shop.{filter}&period=30d")), "1", "{field}");
+        assert_eq!(selected(&receiver, &format!("_never=shop.{filter}&period=30d")), "7", "{field}");
+    }
+}
+
+#[test]
 fn history_filter_names_each_of_its_fields() {
     let fields = json!([
         { "path": "shop.sso", "type": "flag", "title": "SSO" },
