@@ -15,7 +15,7 @@ use crate::store::sets::Sets;
 const MIN_STANDARD_ERRORS: f64 = 4.5;
 
 /// A lead can be at most the root of the number of scores, so fewer than this can't have a candidate.
-pub(super) const MIN_SCORES: usize = (MIN_STANDARD_ERRORS * MIN_STANDARD_ERRORS) as usize + 1;
+const MIN_SCORES: usize = (MIN_STANDARD_ERRORS * MIN_STANDARD_ERRORS) as usize + 1;
 
 /// A candidate's estimated factor must be this many times that of the others. In a large fleet, tiny differences lead by
 /// many standard errors, and each would cost a table that can't confirm it.
@@ -34,8 +34,18 @@ struct Candidate {
 }
 
 impl Search {
-    pub(super) fn new(scores: Vec<Score>) -> Self {
-        Self { scores, best: None }
+    /// Returns `None` if no group of these installations could be a candidate. That is the usual case, and it spares
+    /// trying every field for each table and version.
+    pub(super) fn new(scores: Vec<Score>) -> Option<Self> {
+        if scores.len() < MIN_SCORES {
+            return None;
+        }
+
+        // If even the smallest group with the highest excesses falls short of the factor, so does every other group.
+        let mut excesses: Vec<_> = scores.iter().map(|score| score.excess_over(MIN_ESTIMATED_FACTOR)).collect();
+        let (highest, ..) =
+            excesses.select_nth_unstable_by(MIN_INSTALLATIONS as usize, |one, other| other.total_cmp(one));
+        (highest.iter().sum::<f64>() >= 0.0).then_some(Self { scores, best: None })
     }
 
     pub(super) fn installations(&self) -> impl Iterator<Item = u32> {
@@ -79,5 +89,26 @@ impl Search {
             }
         }
         sums
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the scores of 30 installations with 100 events before the upgrade. Some have `after` since then.
+    fn scores(changed: u32, after: f32) -> Vec<Score> {
+        (0..30)
+            .map(|number| Score::with_events(number, [100.0, if number < changed { after } else { 100.0 }]))
+            .collect()
+    }
+
+    #[test]
+    fn search_is_skipped_unless_ten_installations_together_reach_the_factor() {
+        assert!(Search::new(scores(30, 119.0)).is_none());
+        assert!(Search::new(scores(5, 139.0)).is_none());
+
+        assert!(Search::new(scores(10, 121.0)).is_some());
+        assert!(Search::new(scores(5, 141.0)).is_some());
     }
 }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
-use self::candidate::{MIN_SCORES, Search};
+use self::candidate::Search;
 use self::scores::ScoresByVersion;
 use super::{Averages, ByVersion, HIGHLIGHT_FACTOR, Side, Version};
 use crate::catalogue::field::Field;
@@ -98,9 +98,11 @@ async fn candidates<'t>(
     for (table, mut scores) in scores.into_iter().enumerate() {
         for version in &tables[table].versions {
             let scores = scores.remove(&version.sort_key).unwrap_or_default();
-            if version.upgrade.is_some() && scores.len() >= MIN_SCORES {
+            if version.upgrade.is_some()
+                && let Some(search) = Search::new(scores)
+            {
                 let names: Vec<_> = version.filter.exact_values().map(str::to_owned).collect();
-                by_version.entry(names).or_default().push((Place { table, version }, Search::new(scores)));
+                by_version.entry(names).or_default().push((Place { table, version }, search));
             }
         }
     }

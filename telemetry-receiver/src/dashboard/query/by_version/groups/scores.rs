@@ -96,6 +96,19 @@ impl BeforeAndAfter {
     }
 }
 
+impl Score {
+    /// Returns how many more events the installation had after the upgrade than a rise by this factor would explain.
+    pub(super) fn excess_over(&self, factor: f64) -> f64 {
+        let [before, after] = self.scaled_events.map(f64::from);
+        after - factor * before
+    }
+
+    #[cfg(test)]
+    pub(super) fn with_events(installation: u32, scaled_events: [f32; 2]) -> Self {
+        Self { installation, score: 0.0, scaled_events }
+    }
+}
+
 impl ScoreSums {
     pub(super) fn add(&mut self, score: &Score) {
         let [before, after] = score.scaled_events.map(f64::from);
