@@ -10,7 +10,7 @@ use crate::values::day::Day;
 /// The limit of one page's cache. It holds a few counters of one day with a million installations.
 const MAX_BYTES: usize = 32 << 20;
 
-pub(super) struct SetCache {
+pub(crate) struct SetCache {
     entries: LruCache<Key, Sets>,
     bytes: usize,
 }

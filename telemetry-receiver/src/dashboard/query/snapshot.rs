@@ -4,6 +4,7 @@
 //! on the page's filter, so the queries of several filters can share a snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -45,6 +46,11 @@ impl Snapshot {
             transaction: Mutex::new(transaction),
             cache: Mutex::default(),
         })
+    }
+
+    /// Exchanges the sets loaded so far with those of a snapshot that has the same [revision](Self::sets_revision).
+    pub(super) async fn swap_cache(&self, other: &mut SetCache) {
+        mem::swap(&mut *self.cache.lock().await, other);
     }
 
     /// Loads a day's sets. A label counter isn't stored if it is 0, so this adds its zeros.
