@@ -13,7 +13,7 @@ use super::labels::LabelSums;
 use super::measure::Measure;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
-use crate::dashboard::query::known_days::KnownDay;
+use crate::dashboard::query::known_days::{KnownDay, week_until};
 use crate::store::sets::integer_overflows::{can_overflow, overflows};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, digits_of};
@@ -48,7 +48,8 @@ impl<'a> CounterDay<'a> {
     ) -> sqlx::Result<Self> {
         let mut opened = Self::open_alone(query, counter, day, reported).await?;
         if counter.derived_from.is_some() && can_overflow(counter) {
-            opened.overflows |= opened.overflows_of_labels(measure).await?;
+            let counters: Vec<_> = measure.labels.iter().chain([&measure.counter]).collect();
+            opened.overflows |= opened.overflows_of(&counters).await?;
         }
         Ok(opened)
     }
@@ -71,18 +72,19 @@ impl<'a> CounterDay<'a> {
             sets: Sets::default(),
             last_sum: None,
         };
-        let Some(scale) = counter.kind.scale().filter(|_| counter.is_counter()) else { return Ok(opened) };
-
-        opened.stored_sum = query.snapshot.sums(day, &[&counter.path]).await?.into_values().next();
-        if !can_overflow(counter) {
+        if !counter.is_counter() || counter.kind.scale().is_none() {
             return Ok(opened);
         }
 
-        if let Some(stored) = &opened.stored_sum {
-            opened.overflows = stored.overflows.clone();
-        } else {
-            opened.numbers().await?;
-            opened.overflows = overflows(&Numbers::new(&opened.sets, &counter.path, scale), &opened.reported);
+        // A stored sum covers all active installations, which a filtered page needs only for last week's baseline.
+        if !query.url.is_filtered() || week_until(query.timeline.last).contains(&day.day()) {
+            opened.stored_sum = query.snapshot.sums(day, &[&counter.path]).await?.into_values().next();
+        }
+        if can_overflow(counter) {
+            opened.overflows = match &opened.stored_sum {
+                Some(stored) => stored.overflows.clone(),
+                None => opened.overflows_of(&[counter]).await?,
+            };
         }
         Ok(opened)
     }
@@ -174,10 +176,9 @@ impl<'a> CounterDay<'a> {
         Ok(Some(LabelSums { by_path, all: self.sum(&senders).await?, days: 1 }))
     }
 
-    /// Loads the installations that have an overflow in any of a measure's labels, or in their sum.
-    async fn overflows_of_labels(&self, measure: &Measure) -> sqlx::Result<Bitmap> {
-        let counters: Vec<_> = measure.labels.iter().chain([&measure.counter]).collect();
-        if let Some(stored) = self.query.snapshot.overflows(self.day, &paths(&counters)).await? {
+    /// Loads the installations that have an overflow in any of these counters.
+    async fn overflows_of(&self, counters: &[&Field]) -> sqlx::Result<Bitmap> {
+        if let Some(stored) = self.query.snapshot.overflows(self.day, &paths(counters)).await? {
             return Ok(stored);
         }
 
