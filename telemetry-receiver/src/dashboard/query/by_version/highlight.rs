@@ -52,9 +52,10 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 }
 
 impl Differences {
+    #[inline]
     pub(super) fn add(&mut self, pair: &Pair) {
         let Pair { before, after } = pair.scaled();
-        let [before, after] = [before, after].map(|report| report.value / report.days);
+        let (before, after) = (before.value / before.days, after.value / after.days);
         if before == 0.0 && after == 0.0 {
             return;
         }
@@ -64,9 +65,7 @@ impl Differences {
         self.sum_of_squares += difference * difference;
 
         self.pairs += 1;
-        if difference > 0.0 && after >= HIGHLIGHT_FACTOR * before {
-            self.large_rises += 1;
-        }
+        self.large_rises += u64::from(difference > 0.0 && after >= HIGHLIGHT_FACTOR * before);
     }
 
     /// Without a real change, each difference is as likely to be negative as positive. The root of the sum of squares is

@@ -49,9 +49,7 @@ pub(super) fn isolated_outliers(fleet: impl Iterator<Item = Report>) -> Outliers
 impl Outliers {
     pub(super) fn find(reports: impl Iterator<Item = Report>) -> Self {
         let mut highest = Highest::default();
-        for report in reports {
-            highest.add(report);
-        }
+        reports.for_each(|report| highest.add(report));
         highest.outliers()
     }
 

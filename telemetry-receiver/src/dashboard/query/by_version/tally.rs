@@ -7,7 +7,7 @@ use super::census::{Census, VersionSenders};
 use super::control::ControlGroup;
 use super::groups::scores::{Scored, ScoresByVersion, Upgraders};
 use super::highlight::{Differences, Moves, is_highlighted};
-use super::outliers::Outliers;
+use super::outliers::{Highest, Outliers};
 use super::pairing::{PairedDays, RowsByVersion};
 use super::pairs::{Pair, PairSums, Report, Sums};
 use super::reports::Reports;
@@ -89,12 +89,12 @@ impl<'a> Tally<'a> {
 
             for (earlier, control) in controls.iter().enumerate() {
                 let mut upgrades = 0;
-                for pair in day.upgrades(index, earlier) {
+                day.upgrades(index, earlier).for_each(|pair| {
                     if !earlier_outliers.contains(&pair.before) && !later_outliers.contains(&pair.after) {
                         upgrades += 1;
                         row.add_upgrade(&pair, self.scored);
                     }
-                }
+                });
 
                 if upgrades > 0 {
                     control.add_others(index, upgrades, &mut row.stayed, &mut row.moves);
@@ -191,11 +191,23 @@ impl VersionTally {
     /// Adds a day's reports of this version, and returns its outliers.
     fn add_reports(&mut self, day: &TalliedDay<'_>, version: usize) -> Outliers {
         let isolated = &day.reports.isolated_outliers;
-        let highest = Outliers::find(day.reports_of(version).filter(|report| !isolated.contains(report)));
+        let earlier_days = self.ordinary;
 
-        for report in day.reports_of(version) {
+        let mut highest = Highest::default();
+        for &row in &day.selected[version] {
+            let report = day.reports.get(row as usize);
             self.all.add(&report);
-            if !isolated.contains(&report) && !highest.contains(&report) {
+            if !isolated.contains(&report) {
+                self.ordinary.add(&report);
+                highest.add(report);
+            }
+        }
+
+        // Most days have no outliers, and need no second pass.
+        let highest = highest.outliers();
+        if !highest.is_empty() {
+            self.ordinary = earlier_days;
+            for report in day.reports_of(version).filter(|one| !isolated.contains(one) && !highest.contains(one)) {
                 self.ordinary.add(&report);
             }
         }
