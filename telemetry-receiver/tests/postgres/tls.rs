@@ -1,6 +1,8 @@
 //! TCP and TLS between the receiver and its database.
 
+use std::ffi::OsStr;
 use std::fs;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
@@ -174,6 +176,40 @@ fn hostaddr_takes_precedence_over_a_socket() {
     let url = format!("postgres://test@127.0.0.1:{port}/postgres");
     let error = fail(receiver.command(&["verify", "--database", &url]).env("PGHOSTADDR", "db1"));
     assert!(error.contains("invalid database URL or PGHOSTADDR"), "{error}");
+}
+
+#[test]
+fn invalid_connection_settings_are_refused_unless_the_url_overrides_them() {
+    skip_unless!(Postgres);
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
+    let server = Postgres::encrypted(&port, &Authority::new().unwrap().certificate(Flaw::None).unwrap());
+    let receiver = TestReceiver::start();
+
+    let modes = "disable, allow, prefer, require, verify-ca or verify-full";
+    let invalid_variable = format!("invalid PGSSLMODE: expected {modes}");
+    let invalid_parameter = format!("invalid sslmode in the database URL: expected {modes}");
+    let unknown_parameter = format!("unknown TLS parameter in the database URL: expected sslmode, with {modes}");
+    let not_utf8 = Path::new(OsStr::from_bytes(b"\xff"));
+
+    for (parameters, variables, expected) in [
+        ("", &[("PGSSLMODE", Path::new("verify_full"))][..], invalid_variable.as_str()),
+        ("", &[("PGSSLMODE", Path::new("required"))], &invalid_variable),
+        ("", &[("PGSSLMODE", Path::new(""))], &invalid_variable),
+        ("sslmode=verify_full", &[], &invalid_parameter),
+        ("ssl-mode=verify-full", &[], &unknown_parameter),
+        ("sslMode=verify-full", &[], &unknown_parameter),
+        ("ssl=true", &[], &unknown_parameter),
+        ("", &[("PGOPTIONS", not_utf8)], "invalid PGOPTIONS: expected UTF-8 text"),
+        ("sslmode=require", &[("PGSSLMODE", Path::new("required")), ("PGPORT", Path::new("1,2"))], VERIFIED),
+    ] {
+        let text = verify(&receiver, &port, parameters, variables);
+        assert!(text.contains(expected), "{parameters} {variables:?}: {text}");
+    }
+
+    let without_port = format!("postgres://test@/postgres?host={}", server.directory.display());
+    let error = fail(receiver.command(&["verify", "--database", &without_port]).env("PGPORT", "54e2"));
+    assert!(error.contains("invalid PGPORT: expected one port number"), "{error}");
 }
 
 #[test]

@@ -30,6 +30,14 @@ const INVALID: &str =
 const INVALID_WITH_ADDRESS: &str = "invalid database URL or PGHOSTADDR: expected postgres://USER@HOST/NAME, with special \
     characters percent-encoded, and an IP address for each host";
 
+const SSL_MODES: &str = "disable, allow, prefer, require, verify-ca or verify-full";
+
+/// The environment variables that `sqlx` reads.
+const VARIABLES: [&str; 12] = [
+    "PGAPPNAME", "PGDATABASE", "PGHOST", "PGHOSTADDR", "PGOPTIONS", "PGPASSWORD", "PGPORT", "PGSSLCERT", "PGSSLKEY",
+    "PGSSLMODE", "PGSSLROOTCERT", "PGUSER",
+];
+
 /// Stands where `sqlx` requires a host. A `host` parameter still overrides it.
 const PLACEHOLDER_HOST: &str = "localhost";
 
@@ -71,8 +79,10 @@ impl Servers {
         let default_host = utf8_percent_encode(&pghost, NON_ALPHANUMERIC).to_string();
         let default_address = variable("PGHOSTADDR");
 
+        let mut parameters = known_parameters(query)?;
+        check_settings(base, &parameters)?;
+
         // `sqlx` reads `PGHOST` too, but the placeholder would override it.
-        let mut parameters = known_parameters(query);
         if !default_host.is_empty() && !has_host(base, &parameters) {
             parameters.push(Parameter { name: "host", value: &default_host });
         }
@@ -116,6 +126,30 @@ impl Server {
     }
 }
 
+/// Refuses invalid settings. `sqlx` replaces an invalid variable with its default, so a mistyped `PGSSLMODE` would allow
+/// an unencrypted connection. As in `psql`, a variable doesn't matter if the URL overrides it.
+fn check_settings(base: &str, parameters: &[Parameter<'_>]) -> Result<(), String> {
+    if let Some(name) = VARIABLES.iter().find(|name| env::var_os(name).is_some_and(|value| value.to_str().is_none())) {
+        return Err(format!("invalid {name}: expected UTF-8 text"));
+    }
+
+    let ssl_mode = match last_value(parameters, "sslmode") {
+        Some(mode) => Some(("sslmode in the database URL", percent_decode_str(mode).decode_utf8_lossy().into_owned())),
+        None => env::var_os("PGSSLMODE").map(|mode| ("PGSSLMODE", mode.to_string_lossy().into_owned())),
+    };
+    if let Some((name, mode)) = ssl_mode
+        && mode.parse::<PgSslMode>().is_err()
+    {
+        return Err(format!("invalid {name}: expected {SSL_MODES}"));
+    }
+
+    let port = variable("PGPORT");
+    if !port.is_empty() && port.parse::<u16>().is_err() && !has_ports(base, parameters) {
+        return Err("invalid PGPORT: expected one port number, such as 5432".to_owned());
+    }
+    Ok(())
+}
+
 /// Returns an environment variable, or an empty string if it isn't set.
 fn variable(name: &str) -> String {
     env::var_os(name).and_then(|value| value.into_string().ok()).unwrap_or_default()
@@ -152,11 +186,22 @@ fn without_placeholder(url: &str, pghost: &str) -> Option<String> {
 
 /// Returns whether a URL has a host, either before its path or as a parameter.
 fn has_host(base: &str, parameters: &[Parameter<'_>]) -> bool {
-    let after_scheme = base.split_once("://").map_or(base, |(_, rest)| rest);
-    let user_and_hosts = after_scheme.split('/').next().unwrap_or_default();
-    let hosts = user_and_hosts.rsplit('@').next().unwrap_or_default();
-
+    let (_, hosts) = user_and_hosts(base);
     !hosts.is_empty() || last_value(parameters, "host").is_some()
+}
+
+/// Returns whether a URL has a port for each of its servers.
+fn has_ports(base: &str, parameters: &[Parameter<'_>]) -> bool {
+    let (_, hosts) = user_and_hosts(base);
+    let has_port = |host: &str| host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    hosts.split(',').all(has_port) || last_value(parameters, "port").is_some()
+}
+
+/// Returns the parts of `postgres://USER@HOSTS/NAME` before and after the `@`. Either can be empty.
+fn user_and_hosts(base: &str) -> (&str, &str) {
+    let after_scheme = base.split_once("://").map_or(base, |(_, rest)| rest);
+    let before_path = after_scheme.split('/').next().unwrap_or_default();
+    before_path.rsplit_once('@').unwrap_or(("", before_path))
 }
 
 fn host_and_port(options: &PgConnectOptions) -> String {
@@ -178,7 +223,7 @@ struct Parameter<'a> {
     value: &'a str,
 }
 
-fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
+fn known_parameters(query: &str) -> Result<Vec<Parameter<'_>>, String> {
     let parameters = query.split('&').filter(|text| !text.is_empty()).map(|text| {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
         Parameter { name, value }
@@ -186,12 +231,18 @@ fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
     let (known, unknown): (Vec<_>, Vec<_>) =
         parameters.partition(|parameter| SUPPORTED_PARAMETERS.contains(&parameter.name));
 
+    // Other drivers spell it `ssl-mode`, `sslMode` or `ssl`. Without it, the connection could be unencrypted.
+    let means_ssl_mode = |name: &str| ["ssl", "sslmode"].contains(&name.replace(['-', '_'], "").to_lowercase().as_str());
+    if unknown.iter().any(|parameter| means_ssl_mode(parameter.name)) {
+        return Err(format!("unknown TLS parameter in the database URL: expected sslmode, with {SSL_MODES}"));
+    }
+
     if !unknown.is_empty() {
         // Don't log the unknown names: they could be part of a password that contains `?` or `&`.
         let known_names = SUPPORTED_PARAMETERS.join(", ");
         tracing::warn!("Ignoring unknown parameters in the database URL (supported: {known_names})");
     }
-    known
+    Ok(known)
 }
 
 /// Splits `postgres://a,b/name` or `postgres:///name?host=a,b` into one URL per server. Returns `None` if invalid.
@@ -315,7 +366,7 @@ mod tests {
 
     fn split(url: &str) -> Option<Vec<String>> {
         let (base, query) = url.split_once('?').unwrap();
-        split_by_server(base, &known_parameters(query))
+        split_by_server(base, &known_parameters(query).unwrap())
     }
 
     #[test]
