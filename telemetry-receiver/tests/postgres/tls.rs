@@ -301,11 +301,29 @@ fn socket_directory_in_pghost_selects_the_pgpass_line() {
     fs::write(&passwords, format!("localhost:*:*:*:wrong\n{socket}:*:*:r&d+ops:g3heim\n")).unwrap();
     fs::set_permissions(&passwords, fs::Permissions::from_mode(0o600)).unwrap();
 
-    for url in ["postgres://r&d+ops@/postgres", "postgres://r%26d%2Bops@/postgres"] {
+    let verify = |url: &str, host: &str| {
         let mut command = receiver.command(&["verify", "--database", url]);
-        command.env("PGHOST", socket).env("PGPORT", &port).env("PGPASSFILE", &passwords);
-        assert_eq!(succeed(&mut command), VERIFIED, "{url}");
+        command.env("PGHOST", host).env("PGPORT", &port).env("PGPASSFILE", &passwords);
+        command
+    };
+
+    let no_socket = receiver.directory.path().to_str().unwrap();
+    let with_parameter = format!("postgres://r&d+ops@/postgres?host={socket}");
+    for (url, host) in [
+        ("postgres://r&d+ops@/postgres", socket),
+        ("postgres://r%26d%2Bops@/postgres", socket),
+        ("postgres://r&d+ops@/postgres", &format!("{no_socket},{socket}")),
+        (&with_parameter, ""),
+        (&format!("postgres:///postgres?user=r%26d%2Bops&host={socket}"), no_socket),
+        (&format!("postgres://r&d+ops@{}/postgres", socket.replace('/', "%2F")), ""),
+    ] {
+        assert_eq!(succeed(&mut verify(url, host)), VERIFIED, "{url} {host}");
     }
+
+    // As in `psql`, the variable takes precedence over the file, and a file that others can read is ignored.
+    assert!(fail(verify(&with_parameter, "").env("PGPASSWORD", "wrong")).contains("password authentication failed"));
+    fs::set_permissions(&passwords, fs::Permissions::from_mode(0o640)).unwrap();
+    assert!(!verify(&with_parameter, "").output().unwrap().status.success());
 }
 
 fn replace_certificate(server: &Postgres, pem: &str) {

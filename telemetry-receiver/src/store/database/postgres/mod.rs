@@ -1,6 +1,7 @@
 //! PostgreSQL's pools, SQL dialect, schemas, sequences and URLs.
 
 mod dialect;
+mod password_file;
 mod pools;
 mod schema;
 mod search;

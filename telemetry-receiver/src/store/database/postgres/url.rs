@@ -6,10 +6,11 @@ use std::fs::File;
 use std::sync::{Arc, OnceLock};
 use std::{env, fmt};
 
-use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode, utf8_percent_encode};
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use sqlx::ConnectOptions;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
+use super::password_file::socket_password;
 use crate::failure::BoxError;
 use crate::system;
 
@@ -41,9 +42,6 @@ const VARIABLES: [&str; 12] = [
 /// Stands where `sqlx` requires a host. A `host` parameter still overrides it.
 const PLACEHOLDER_HOST: &str = "localhost";
 
-/// The usual default socket directories of `psql`. For its default, `psql` uses the `localhost` line of `.pgpass`.
-const DEFAULT_SOCKET_DIRECTORIES: [&str; 3] = ["/run/postgresql", "/var/run/postgresql", "/tmp"];
-
 /// The servers listed in a URL. Never empty.
 #[derive(Clone)]
 pub(crate) struct Servers {
@@ -60,6 +58,8 @@ pub(super) struct Server {
     url: String,
     /// The value of `sslrootcert`.
     ca: Option<String>,
+    /// Whether the URL or `PGPASSWORD` has a password, so that `.pgpass` doesn't apply.
+    has_password: bool,
     /// The connection options as parsed at startup.
     initial: PgConnectOptions,
 }
@@ -73,10 +73,8 @@ impl fmt::Debug for Servers {
 
 impl Servers {
     pub(crate) fn read(url: &str) -> Result<Self, BoxError> {
-        let pghost = variable("PGHOST");
-        let rewritten = without_placeholder(url, &pghost);
-        let (base, query) = split_query(rewritten.as_deref().unwrap_or(url));
-        let default_host = utf8_percent_encode(&pghost, NON_ALPHANUMERIC).to_string();
+        let (base, query) = url.split_once('?').unwrap_or((url, ""));
+        let default_host = utf8_percent_encode(&variable("PGHOST"), NON_ALPHANUMERIC).to_string();
         let default_address = variable("PGHOSTADDR");
 
         let mut parameters = known_parameters(query)?;
@@ -104,12 +102,13 @@ impl Servers {
         // `sqlx` doesn't expose `hostaddr`, so if it is set, the host name would be misleading.
         let can_show_hosts = !has_stray_at_sign(url) && parameters.iter().all(|parameter| parameter.name != "hostaddr");
 
+        let has_password = has_password(base, &parameters);
         let invalid = if default_address.is_empty() { INVALID } else { INVALID_WITH_ADDRESS };
         let mut all = Vec::new();
         for url in split_by_server(base, &parameters).ok_or(invalid)? {
             let initial = url.parse().map_err(|_| invalid)?;
             let name = if can_show_hosts { host_and_port(&initial) } else { format!("server {}", all.len() + 1) };
-            all.push(Server { name, url, ca: ca.clone(), initial });
+            all.push(Server { name, url, ca: ca.clone(), has_password, initial });
         }
         Ok(Self { all, first_primary: Arc::default() })
     }
@@ -118,7 +117,15 @@ impl Servers {
 impl Server {
     /// Builds fresh options, to pick up changes to `.pgpass` and certificates. A clone would keep stale values.
     pub(super) fn options(&self) -> PgConnectOptions {
-        let options = self.url.parse().unwrap_or_else(|_| self.initial.clone());
+        let mut options = self.url.parse().unwrap_or_else(|_| self.initial.clone());
+
+        if !self.has_password
+            && let Some(directory) = socket_directory(&options)
+        {
+            // Even if there is none, replace the password that `sqlx` may have found for another server.
+            let password = socket_password(directory, &options).unwrap_or_default();
+            options = options.password(&password);
+        }
 
         // PgBouncer rejects `extra_float_digits`. It only affects floats in text format, which `sqlx` never requests.
         let options = options.extra_float_digits(None).disable_statement_logging();
@@ -155,35 +162,6 @@ fn variable(name: &str) -> String {
     env::var_os(name).and_then(|value| value.into_string().ok()).unwrap_or_default()
 }
 
-fn split_query(url: &str) -> (&str, &str) {
-    url.split_once('?').unwrap_or((url, ""))
-}
-
-/// Rewrites `postgres://u@/db` as `postgres:///db?user=u` if `.pgpass` must be searched for the directory in `PGHOST`.
-///
-/// `sqlx` searches for a socket directory only if it has read it from `PGHOST` itself, which the placeholder prevents.
-/// It can't split a list there, so a list keeps the placeholder.
-fn without_placeholder(url: &str, pghost: &str) -> Option<String> {
-    let is_one_directory = pghost.starts_with('/') && !pghost.contains(',');
-    if !is_one_directory || DEFAULT_SOCKET_DIRECTORIES.contains(&pghost) {
-        return None;
-    }
-
-    let (base, query) = split_query(url);
-    let (scheme, rest) = base.split_once("://")?;
-    let (user_and_hosts, database) = rest.split_once('/').unwrap_or((rest, ""));
-    let user = user_and_hosts.strip_suffix('@')?;
-
-    // With its own password or host, the URL doesn't depend on `PGHOST` for `.pgpass`.
-    if user.is_empty() || user.contains(':') || query.split('&').any(|parameter| parameter.starts_with("host=")) {
-        return None;
-    }
-
-    // A user name can contain characters that are special in a parameter, such as `&`.
-    let user: Vec<_> = percent_decode_str(user).collect();
-    Some(format!("{scheme}:///{database}?user={}&{query}", percent_encode(&user, NON_ALPHANUMERIC)))
-}
-
 /// Returns whether a URL has a host, either before its path or as a parameter.
 fn has_host(base: &str, parameters: &[Parameter<'_>]) -> bool {
     let (_, hosts) = user_and_hosts(base);
@@ -197,6 +175,13 @@ fn has_ports(base: &str, parameters: &[Parameter<'_>]) -> bool {
     hosts.split(',').all(has_port) || last_value(parameters, "port").is_some()
 }
 
+/// Returns whether a URL or `PGPASSWORD` has a password.
+fn has_password(base: &str, parameters: &[Parameter<'_>]) -> bool {
+    let (user, _) = user_and_hosts(base);
+    let follows_user = user.split_once(':').is_some_and(|(_, password)| !password.is_empty());
+    follows_user || last_value(parameters, "password").is_some() || env::var_os("PGPASSWORD").is_some()
+}
+
 /// Returns the parts of `postgres://USER@HOSTS/NAME` before and after the `@`. Either can be empty.
 fn user_and_hosts(base: &str) -> (&str, &str) {
     let after_scheme = base.split_once("://").map_or(base, |(_, rest)| rest);
@@ -205,9 +190,14 @@ fn user_and_hosts(base: &str) -> (&str, &str) {
 }
 
 fn host_and_port(options: &PgConnectOptions) -> String {
+    format!("{}:{}", socket_directory(options).unwrap_or(options.get_host()), options.get_port())
+}
+
+/// Returns `None` for a TCP connection. `sqlx` keeps a default socket as the host.
+fn socket_directory(options: &PgConnectOptions) -> Option<&str> {
     match options.get_socket() {
-        Some(directory) => format!("{}:{}", directory.display(), options.get_port()),
-        None => format!("{}:{}", options.get_host(), options.get_port()),
+        Some(directory) => directory.to_str(),
+        None => Some(options.get_host()).filter(|host| host.starts_with('/')),
     }
 }
 
@@ -232,7 +222,8 @@ fn known_parameters(query: &str) -> Result<Vec<Parameter<'_>>, String> {
         parameters.partition(|parameter| SUPPORTED_PARAMETERS.contains(&parameter.name));
 
     // Other drivers spell it `ssl-mode`, `sslMode` or `ssl`. Without it, the connection could be unencrypted.
-    let means_ssl_mode = |name: &str| ["ssl", "sslmode"].contains(&name.replace(['-', '_'], "").to_lowercase().as_str());
+    let means_ssl_mode =
+        |name: &str| ["ssl", "sslmode"].contains(&name.replace(['-', '_'], "").to_lowercase().as_str());
     if unknown.iter().any(|parameter| means_ssl_mode(parameter.name)) {
         return Err(format!("unknown TLS parameter in the database URL: expected sslmode, with {SSL_MODES}"));
     }
@@ -348,7 +339,7 @@ fn check_file(name: &str, path: &str) -> Result<(), BoxError> {
 /// Applies `psql`'s TLS rules: a Unix socket ignores `sslmode`, and `sslrootcert` turns on certificate verification.
 fn with_tls(options: PgConnectOptions, ca: Option<&str>) -> PgConnectOptions {
     // PostgreSQL offers no TLS on a socket. With `hostaddr`, `connect_to_address` has already removed any socket.
-    if options.get_socket().is_some() || options.get_host().starts_with('/') {
+    if socket_directory(&options).is_some() {
         return options.ssl_mode(PgSslMode::Disable);
     }
 
@@ -379,22 +370,6 @@ mod tests {
             ("postgres://u@/db?host=/run/postgresql", &["postgres://u@localhost/db?host=/run/postgresql"]),
         ] {
             assert_eq!(split(url).unwrap(), expected, "{url}");
-        }
-    }
-
-    #[test]
-    fn placeholder_is_dropped_only_if_pgpass_needs_the_directory_in_pghost() {
-        assert_eq!(without_placeholder("postgres://u@/db?port=1", "/a").unwrap(), "postgres:///db?user=u&port=1");
-
-        for (url, pghost) in [
-            ("postgres://u@/db", "/var/run/postgresql"),
-            ("postgres://u@/db", "/a,/b"),
-            ("postgres://u@/db", "db1"),
-            ("postgres://u@/db?host=/b", "/a"),
-            ("postgres://u@db1/db", "/a"),
-            ("postgres://u:password@/db", "/a"),
-        ] {
-            assert_eq!(without_placeholder(url, pghost), None, "{url} {pghost}");
         }
     }
 
