@@ -364,6 +364,24 @@ fn rollback_after_a_silence_is_a_downgrade_unless_the_older_node_explains_it() {
 }
 
 #[test]
+fn rollback_after_a_silence_stays_a_downgrade_if_the_version_returns_after_two_weeks() {
+    let mut lines = shop_lines(1..=1, (1..=57).step_by(7), |_, _| ("1.0.0", json!({})));
+
+    // Each server is silent for 12 days, comes back with 1.0.0 on day 31, and then tries its former version again.
+    for (number, former, days_until_retry) in [(2, "2.2.0", 14), (3, "2.3.0", 15), (4, "2.4.0", 30)] {
+        lines.extend(shop_lines(number..=number, (1..=31).chain(44..=50), |_, days_ago| {
+            let is_rolled_back = (32 - days_until_retry..=31).contains(&days_ago);
+            (if is_rolled_back { "1.0.0" } else { former }, json!({}))
+        }));
+    }
+    let receiver = with_lines(&json!([]), &[], lines);
+
+    for (release, downgraded) in [("2.2", "0"), ("2.3", "1"), ("2.4", "1")] {
+        assert_eq!(selected(&receiver, &format!("_back={release}")), downgraded, "{release}");
+    }
+}
+
+#[test]
 fn rollback_after_a_silence_stays_a_downgrade_if_several_nodes_install_the_fix() {
     let mut lines = shop_lines(1..=1, 1..=30, |_, _| ("1.0.0", json!({})));
     for days_ago in (1..=13).chain(23..=30) {

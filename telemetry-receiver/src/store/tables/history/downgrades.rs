@@ -17,10 +17,10 @@
 //!
 //! A silent installation loses its version after a week, so its next one is compared with the version that it
 //! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that same version
-//! ever returns. A newer one is no excuse, because a rollback usually ends with a fix. The silence may have begun before
-//! the period.
+//! returns within two weeks. A later return is a second attempt, and a newer version is no excuse, because a rollback
+//! usually ends with a fix. The silence may have begun before the period.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
 
 use croaring::Bitmap;
@@ -46,14 +46,17 @@ const MISSING_NODE: &str = ".missingNode";
 /// clusters, which may come back without their newest node.
 const SILENT: &str = ".silent";
 
+/// For how many days after a silence the return of the former version excuses a fall.
+const MAX_DAYS_UNTIL_RETURN: i64 = 2 * WEEK;
+
 /// Follows installations across the days on which they have no version.
 struct Silences {
     /// The installations that are active on the last day. Most others are test systems that never report again.
     tracked: Bitmap,
     /// The installations that are silent now, as the field [`SILENT`].
     silent: Sets,
-    /// The installations that came back with an older version, as the field [`DOWNGRADED`].
-    falls: Sets,
+    /// The installations that came back with an older version, as the field [`DOWNGRADED`] of that day.
+    falls: BTreeMap<Day, Sets>,
 }
 
 /// The installations that have fewer nodes on a day than in the week before.
@@ -87,11 +90,11 @@ impl DeltaReader {
             let falls = self.falls(snapshot, day, path).await?;
 
             downgrades.merge(without_missed_reports(&falls, &window, path));
-            silences.add_versions(versions, path);
+            silences.add_versions(day, versions, path);
             silences.add_silent(&falls);
         }
 
-        for (version, fallen) in silences.falls.values(DOWNGRADED) {
+        for (version, fallen) in silences.falls.values().flat_map(|falls| falls.values(DOWNGRADED)) {
             downgrades.add(path, version, fallen.clone());
         }
         Ok(with_release_series(downgrades, path))
@@ -106,7 +109,7 @@ impl DeltaReader {
         let last = *days.end();
         let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
         let silent = self.silent_at_start(snapshot, days, path, &tracked).await?;
-        Ok(Silences { tracked, silent, falls: Sets::default() })
+        Ok(Silences { tracked, silent, falls: BTreeMap::new() })
     }
 
     /// Loads the `tracked` installations that are silent on the first of these days, as the field [`SILENT`].
@@ -154,19 +157,21 @@ impl DeltaReader {
 
 impl Silences {
     /// Compares a day's versions, or their deltas, with those that the installations had before their silence.
-    fn add_versions(&mut self, mut versions: Sets, path: &str) {
-        let followed = &*self.silent.installations(SILENT) | &*self.falls.installations(DOWNGRADED);
+    fn add_versions(&mut self, day: Day, mut versions: Sets, path: &str) {
+        for (_, falls) in self.falls.range_mut(day - MAX_DAYS_UNTIL_RETURN..) {
+            let mut remaining = Sets::default();
+            for (version, fallen) in falls.values(DOWNGRADED) {
+                remaining.add(DOWNGRADED, version, fallen - &*union(versions.get(path, version)));
+            }
+            *falls = remaining;
+        }
+
+        let silent = self.silent.installations(SILENT);
         versions.retain(|_, on_version| {
-            *on_version &= &followed;
+            *on_version &= &*silent;
             !on_version.is_empty()
         });
-
-        let mut falls = falls_between(&self.silent, SILENT, &versions, path);
-        for (version, fallen) in self.falls.values(DOWNGRADED) {
-            let returned = union(versions.get(path, version));
-            falls.add(DOWNGRADED, version, fallen - &*returned);
-        }
-        self.falls = falls;
+        self.falls.insert(day, falls_between(&self.silent, SILENT, &versions, path));
 
         let reporting = versions.installations(path);
         self.silent.retain(|_, silent| {
