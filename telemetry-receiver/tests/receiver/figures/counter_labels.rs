@@ -344,6 +344,18 @@ fn label_that_is_no_longer_listed_keeps_its_events() {
 }
 
 #[test]
+fn remaining_labels_include_one_that_is_no_longer_listed() {
+    let labels = ["a", "b", "c", "d", "e", "f", "g", "h", "rare"];
+    let events = json!({ "a": 9, "b": 9, "c": 9, "d": 9, "e": 9, "f": 9, "g": 9, "h": 9, "rare": 2 });
+    let lines = shop_lines(1..=3, 1..=15, |_, _| ("1.0.0", json!({ "searches": events })));
+    let mut receiver = with_lines(&fields_with(&labels), &[], lines);
+
+    change_catalogue(&mut receiver, &fields_with(&labels[..8]));
+
+    assert_contains(&receiver.page(PAGE).tooltips()[0], "h: 27 Remaining labels: 6");
+}
+
+#[test]
 fn label_that_is_no_longer_listed_keeps_its_events_on_expired_days() {
     let mut receiver = with_lines(&fields(), &[], slower_on_arm(50));
     expire(&mut receiver, 20);

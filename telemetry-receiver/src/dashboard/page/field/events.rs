@@ -35,7 +35,8 @@ pub(super) fn chart(context: &Context<'_>, field: &Field, bands: &[RowFilter], t
     };
 
     let mut series = Vec::new();
-    let mut remaining = context.query.catalogue.label_counters_of(field);
+    let mut remaining: Vec<_> =
+        context.counters.measure(field).into_iter().flat_map(|measure| &measure.labels).collect();
     for (index, row) in bands.iter().enumerate() {
         let Some(events) = LabelEvents::new(context, field, row) else { continue };
         series.push(band(context.value_name(row), Colour::Numbered(index), &|sums| sums.total(&events.counters)));
