@@ -71,6 +71,22 @@ fn excel_chart_title_that_looks_like_a_reference_stays_text() {
 }
 
 #[test]
+fn excel_axis_title_that_looks_like_a_reference_stays_text() {
+    let fields = json!([
+        { "path": "shop.uploads", "type": "count", "accumulates": true, "title": "Uploads!S3" },
+        { "path": "shop.files", "type": "count", "accumulates": true, "per": "shop.uploads" },
+    ]);
+    let lines = shop_lines(1..=3, 1..=2, |_, _| ("1.0.0", json!({ "uploads": 10, "files": 500 })));
+
+    let response = with_lines(&fields, &[], lines).get("/api/v1/fields/shop.files.xlsx");
+    assert_eq!(response.status, 200, "{}", response.body);
+
+    let mut archive = ZipArchive::new(Cursor::new(response.bytes)).unwrap();
+    let chart = io::read_to_string(archive.by_name("xl/charts/chart2.xml").unwrap()).unwrap();
+    assert_contains(&chart.to_lowercase(), "uploads!s3");
+}
+
+#[test]
 fn excel_chart_names_its_unit() {
     let fields = json!([
         { "path": "shop.sent", "type": "count", "accumulates": true, "unit": "MB" },
