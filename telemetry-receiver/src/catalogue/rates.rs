@@ -34,9 +34,18 @@ impl Catalogue {
         self.check_denominator(counter, counter.per.as_deref()?).ok()
     }
 
-    /// Describes each `per` that has no effect. Call this after the last file, because any may have the denominator.
+    /// Describes each `per` and `sendsZeros` that has no effect. Call this after the last file, because any may have the
+    /// denominator.
     pub(crate) fn warnings_about_rates(&self) -> Vec<String> {
         let warning = |field: &Field| {
+            if field.per.is_none() && field.sends_zeros == Some(true) {
+                let fix = "Fix: add \"per\", or remove the key";
+                return Some(format!(
+                    "\"sendsZeros\" has no effect on {}: it applies only to rates. {fix}",
+                    field.path
+                ));
+            }
+
             let problem = self.check_denominator(field, field.per.as_deref()?).err()?;
             Some(format!("\"per\" has no effect on {}: {problem}", field.path))
         };
@@ -130,6 +139,17 @@ mod tests {
             assert!(catalogue.warnings_about_rates()[0].contains("it requires a number with"));
             assert_eq!(denominator_of_failed(&catalogue), None);
         }
+    }
+
+    #[test]
+    fn sends_zeros_causes_a_warning_unless_some_file_has_per() {
+        let entry = json!({ "path": "failed", "type": "count", "accumulates": true, "sendsZeros": true });
+
+        assert_eq!(catalogue(&[entry.clone(), failed_per("served")]).warnings_about_rates(), [""; 0]);
+        assert_eq!(
+            catalogue(&[entry]).warnings_about_rates(),
+            [r#""sendsZeros" has no effect on failed: it applies only to rates. Fix: add "per", or remove the key"#]
+        );
     }
 
     #[test]
