@@ -306,3 +306,13 @@ fn largest_filter_says_why_it_cannot_rank_installations() {
     assert_contains(&overview(19, json!({ "seats": 5 }), "_largest=true"), "needs at least 20 installations.");
     assert_contains(&overview(20, json!({ "seats": 5 }), "_largest=true&version=2.0"), "No installations match");
 }
+
+#[test]
+fn key_of_names_matches_its_label_case_insensitively() {
+    let names = json!({ "LDAPS": "Directory", "SAML": "Ignored", "Saml": "Federation" });
+    let fields = json!([{ "path": "shop.login", "type": "label", "labels": ["ldaps", "Saml"], "names": names }]);
+    let receiver = with_lines(&fields, &[], [shop_line(1, 1, "1.0.0", json!({ "login": "LDAPS" }))]);
+
+    assert_eq!(receiver.page("/?shop.login=ldaps").texts(".chip"), ["Shop › Login: Directory ✕"]);
+    assert_eq!(receiver.page("/?shop.login=Saml").texts(".chip"), ["Shop › Login: Federation ✕"]);
+}
