@@ -316,3 +316,11 @@ fn key_of_names_matches_its_label_case_insensitively() {
     assert_eq!(receiver.page("/?shop.login=ldaps").texts(".chip"), ["Shop › Login: Directory ✕"]);
     assert_eq!(receiver.page("/?shop.login=Saml").texts(".chip"), ["Shop › Login: Federation ✕"]);
 }
+
+#[test]
+fn blank_title_or_name_is_replaced_by_the_default() {
+    let fields = json!([{ "path": "shop.login", "type": "label", "title": "", "names": { "ldaps": " " } }]);
+    let receiver = with_lines(&fields, &[], [shop_line(1, 1, "1.0.0", json!({ "login": "ldaps" }))]);
+
+    assert_eq!(receiver.page("/?shop.login=ldaps").texts(".chip"), ["Shop › Login: ldaps ✕"]);
+}
