@@ -31,6 +31,20 @@ fn import(receiver: &TestReceiver, options: &[&str], rows: &[Value]) -> String {
 }
 
 #[test]
+fn summary_counts_the_reports_that_lack_the_identifier_of_the_catalogue() {
+    let mut empty = row(2, 1);
+    empty["server"] = json!("");
+    let mut missing = row(3, 2);
+    missing.as_object_mut().unwrap().remove("server");
+
+    let summary = import(&start("server"), &[], &[row(1, 0), empty, missing.clone()]);
+    assert_contains(&summary, "Imported 3 reports\n2 reports had no persistent identifier in server, so the dashboard");
+
+    let without_identifier = TestReceiver::with_files(&[("--catalogue", r#"[{"path": "sso", "type": "flag"}]"#)], &[]);
+    assert_eq!(import(&without_identifier, &[], &[missing]), "Imported 1 report\n");
+}
+
+#[test]
 fn second_file_keeps_the_identical_reports_of_other_installations() {
     let receiver = start("server");
     import(&receiver, &[], &[row(1, 0)]);
