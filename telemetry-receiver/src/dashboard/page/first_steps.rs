@@ -1,6 +1,7 @@
 //! The page that is shown before the first report, with the commands that send one.
 
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use super::{frame, warnings};
 use crate::catalogue::Catalogue;
@@ -27,8 +28,8 @@ pub(crate) struct FirstCommands {
     pub(crate) curl: String,
     /// The command that sends a real report, or `None` if this receiver would not get or accept it.
     pub(crate) agent: Option<String>,
-    /// Whether the receiver is for another product than KurrentDB, but knows none of its fields.
-    pub(crate) needs_catalogue: bool,
+    /// Why the operator should read the guide for custom fields, if there is a reason.
+    pub(crate) catalogue_problem: Option<&'static str>,
 }
 
 impl FirstSteps {
@@ -60,7 +61,15 @@ impl FirstCommands {
         let agent = (accepts_kurrentdb && !has_custom_fields && is_reachable)
             .then(|| format!("telemetry-agent send --node http://127.0.0.1:2113 --endpoint {endpoint}"));
 
-        Self { curl, agent, needs_catalogue: !accepts_kurrentdb && !has_custom_fields }
+        let catalogue_problem = if dashboard.has_refused_fields.load(Ordering::Relaxed) {
+            Some("A report was refused, because none of its fields fits the receiver's catalogue.")
+        } else if !accepts_kurrentdb && !has_custom_fields {
+            Some("The receiver stores only the fields in its catalogue, and has none for your product yet.")
+        } else {
+            None
+        };
+
+        Self { curl, agent, catalogue_problem }
     }
 }
 

@@ -35,6 +35,7 @@ impl Visitor {
             audience: Audience::Private,
             url: String::new(),
             token_file: None,
+            has_refused_fields: Arc::default(),
         });
         (Self(TowerToHyperService::new(router)), task)
     }

@@ -343,6 +343,18 @@ fn markup_is_escaped_on_every_page() {
 }
 
 #[test]
+fn an_empty_database_points_to_the_guide_once_it_has_refused_a_custom_report() {
+    let receiver = TestReceiver::start();
+    assert!(!receiver.page("/").text().contains("custom-fields.md"));
+
+    assert_eq!(receiver.post(&[], r#"{"seats":3}"#).status, 422);
+
+    let text = receiver.page("/").text();
+    assert_contains(&text, "A report was refused, because none of its fields fits the receiver's catalogue.");
+    assert_contains(&text, "docs/receiver/custom-fields.md");
+}
+
+#[test]
 fn an_empty_database_shows_how_to_send_a_report() {
     let receiver = TestReceiver::start();
     let url = format!("http://{}/v1/reports", receiver.reports);
