@@ -66,6 +66,23 @@ fn check_doubts_a_temporary_redirect_to_another_page() {
 }
 
 #[test]
+fn check_doubts_a_temporary_redirect_of_the_root_unless_only_the_scheme_changes() {
+    let endpoint = Collector::start().unwrap();
+    let url = format!("{}/", endpoint.url().trim_end_matches('/'));
+    let check = |location: &str| {
+        endpoint.answering_with(vec![Answer::status(307).with_header("location", location)]);
+        agent().option("--endpoint", &url).to_its_end(&["check", "--no-node"]).unwrap()
+    };
+
+    let to_home_page = check("https://www.example/");
+    assert!(to_home_page.status.success(), "{to_home_page:?}");
+    assert!(String::from_utf8(to_home_page.stdout).unwrap().contains("Delivery is unconfirmed"));
+
+    let to_https = check(&url.replace("http:", "https:"));
+    assert!(!to_https.status.success(), "{to_https:?}");
+}
+
+#[test]
 fn check_accepts_an_endpoint_that_only_handles_post() {
     for status in [200, 404, 405, 501] {
         let output = check(Answer::status(status));
