@@ -107,8 +107,10 @@ pub(crate) struct Deletion {
 impl Deletion {
     pub(crate) fn english(product: &Product) -> Self {
         let separator = if product.page.is_empty() { "" } else { ": " };
+
+        // The identifier is kept after any attempt to send, because a report can arrive even if its attempt fails.
         let explanation = format!(
-            "Previously sent reports contain this identifier. To have them deleted, send it to {}{separator}{}",
+            "If any reports were delivered, they contain this identifier. To have them deleted, send it to {}{separator}{}",
             company(product).trim_end_matches('.'),
             product.page
         );
