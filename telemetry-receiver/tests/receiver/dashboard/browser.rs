@@ -2,7 +2,7 @@
 
 use std::{env, fs, path::Path};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use telemetry_testkit::{Browser, Key};
 
 use crate::fixtures::{shop_line, shop_lines, with_fleet, with_lines};
@@ -148,6 +148,42 @@ fn long_and_right_to_left_names_stay_readable_on_narrow_screens() {
     let left_edge = |selector| format!("document.querySelector('{selector}').getBoundingClientRect().left");
     let is_title_first = format!("{} < {}", left_edge(".chip bdi"), left_edge(".chip b"));
     assert_eq!(evaluate("?shop.zone=7", &is_title_first), "true");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn rates_and_shares_of_labels_are_readable_on_a_small_phone() {
+    let labels = ["0 to 9", "10 to 49", "50 to 249", "250 to 999", "1000 to 4999", "5000 or more"];
+    let fields = json!([
+        { "path": "shop.orders", "type": "count", "accumulates": true },
+        { "path": "shop.failures", "type": "count", "accumulates": true, "per": "shop.orders" },
+        { "path": "shop.searches", "type": "counts", "accumulates": true, "labels": labels },
+    ]);
+    let searches: Value = labels.into_iter().map(|label| (label, 10)).collect();
+    let shop = json!({ "orders": 100, "failures": 1, "searches": searches });
+    let receiver = with_lines(&fields, &[], shop_lines(1..=20, 1..=15, |_, _| ("2026.12.10", shop.clone())));
+
+    let mut browser = Browser::start().unwrap();
+    browser.set_screen(360, "light").unwrap();
+    let mut evaluate = |path: &str, script: &str| {
+        browser.open(&format!("http://{}/{path}", receiver.dashboard)).unwrap();
+        browser.evaluate(script).unwrap()
+    };
+
+    let smallest_gap = "Math.min(...[...document.querySelectorAll('.rates thead th + th')].map(heading => {
+        const [before, own] = [heading.previousElementSibling, heading].map(cell => {
+            const text = document.createRange();
+            text.selectNodeContents(cell);
+            return text.getBoundingClientRect();
+        });
+        return own.left - before.right;
+    }))";
+    let gap = evaluate("", smallest_gap).as_f64().unwrap();
+    assert!(gap >= 12.0, "{gap} px");
+
+    let hidden_width =
+        "(card => card.scrollWidth - card.clientWidth)(document.querySelector('article:has(.by-label)'))";
+    assert_eq!(evaluate("fields/shop.searches", hidden_width), 0);
 }
 
 #[test]
