@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::catalogue::Catalogue;
+use crate::catalogue::field::Field;
 use crate::filter::{
-    AGAINST, Condition, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, field_of_sets,
-    is_comparison, is_ignored,
+    AGAINST, Condition, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, WeekFilter,
+    counted_field, is_comparison, is_ignored, path_of_sets,
 };
 use crate::values::day::{Day, WEEK};
 
@@ -147,10 +148,11 @@ impl UrlParameters {
 pub(super) fn check_counters(selection: &Selection, catalogue: &Catalogue) -> Result<(), String> {
     let selection = selection.flattened(catalogue);
     let paths = selection.conditions().iter().flat_map(Condition::fields);
-    let fields = paths.filter_map(|path| field_of_sets(catalogue, path));
 
-    let counters =
-        fields.filter(|field| field.is_counter()).map(|counter| &counter.path).collect::<BTreeSet<_>>().len();
+    // A falling gauge counts too, because it also reads further days.
+    let is_counter = |path: &str| counted_field(catalogue, path).is_some_and(Field::is_counter);
+    let counters = paths.filter(|path| WeekFilter::of(path).is_some() || is_counter(path));
+    let counters = counters.map(path_of_sets).collect::<BTreeSet<_>>().len();
     if counters > MAX_FILTERED_COUNTERS {
         return Err(format!("Invalid filter: it has {counters} counters, but the limit is {MAX_FILTERED_COUNTERS}"));
     }

@@ -13,14 +13,13 @@ mod values;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use self::parameters::WEEK;
 pub(crate) use self::parameters::{
     AGAINST, NOT, PERIOD, TABLE, UNKNOWN, VERSION, encoded, find_shortened_version, is_comparison, is_ignored,
     written_limits,
 };
 pub(crate) use self::paths::{
     DOWNGRADED, EVER, GONE, HISTORY_GROUPS, LARGEST, LEFT, MIXED, NEVER, NEWCOMERS, OLDEST, OMITTED, RELEASE,
-    counted_field, counter_of_week, field_of_sets, shown_path, week_of,
+    WeekFilter, counted_field, counter_of_week, field_of_sets, path_of_sets, shown_path, week_of,
 };
 pub(crate) use self::values::{ShortenedVersion, Values};
 use crate::catalogue::Catalogue;
@@ -44,9 +43,9 @@ impl Selection {
                 if is_negated { parameters::split_filter(NOT, value, catalogue)? } else { (name, value) };
             let value = parameters::read(name, value, catalogue)?;
 
-            // `_week` gets a separate condition for each counter.
+            // `_week`, `_idle` and `_falling` get a separate condition for each field.
             let parameter =
-                if counter_of_week(&value.0).is_some() { parameters::name(&value.0) } else { name.to_owned() };
+                if WeekFilter::of(&value.0).is_some() { parameters::name(&value.0) } else { name.to_owned() };
             selection.merge(Condition { parameter, values: vec![value], is_negated });
         }
 
@@ -146,9 +145,14 @@ impl Selection {
             .find_map(|(_, values)| values.shortened_version())
     }
 
-    /// Returns `true` if the filter has a `_week` condition.
+    /// Returns `true` if the filter has a [`WeekFilter`].
     pub(crate) fn has_week(&self) -> bool {
-        self.0.iter().flat_map(Condition::fields).any(|field| counter_of_week(field).is_some())
+        self.0.iter().flat_map(Condition::fields).any(|field| WeekFilter::of(field).is_some())
+    }
+
+    /// Returns `true` if the filter has `_back` or one of the [`HISTORY_GROUPS`], which select only active installations.
+    pub(crate) fn is_by_history(&self) -> bool {
+        self.0.iter().any(Condition::is_by_history)
     }
 
     /// Returns `true` if any condition refers to this field or special field.
@@ -239,6 +243,11 @@ impl Condition {
         Self::new(field, Values::Exactly(value.to_owned()))
     }
 
+    /// Creates the condition of `_idle` or `_falling` for a field.
+    pub(crate) fn flagged(filter: WeekFilter, path: &str) -> Self {
+        Self::exactly(&filter.field(path), "true")
+    }
+
     pub(crate) fn any_of(field: &str, values: impl IntoIterator<Item = Values>) -> Self {
         let values = values.into_iter().map(|value| (field.to_owned(), value)).collect();
         Self { parameter: parameters::name(field), values, is_negated: false }
@@ -248,7 +257,8 @@ impl Condition {
     pub(crate) fn nested(group: &str, conditions: &[Self]) -> Self {
         // A counter's row has the parameter `_week`, whose value already starts with the counter.
         let parameters = conditions.iter().flat_map(Self::parameters);
-        let texts = parameters.map(|(name, value)| if name == WEEK { value } else { format!("{name}:{value}") });
+        let week = WeekFilter::Values.parameter();
+        let texts = parameters.map(|(name, value)| if name == week { value } else { format!("{name}:{value}") });
         Self::any_of(group, texts.map(Values::Exactly))
     }
 
@@ -260,6 +270,10 @@ impl Condition {
 
     pub(crate) fn fields(&self) -> BTreeSet<&str> {
         self.values.iter().map(|(field, _)| field.as_str()).collect()
+    }
+
+    pub(crate) fn is_by_history(&self) -> bool {
+        self.fields().into_iter().any(|field| field == DOWNGRADED || HISTORY_GROUPS.contains(&field))
     }
 
     /// Returns `true` if a field's stored value is one of the condition's values. Ignores negation.

@@ -7,9 +7,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::paths::{
     DOWNGRADED, EVER, GONE, HISTORY_GROUPS, LARGEST, LEFT, MIXED, NEVER, NEWCOMERS, OLDEST, OMITTED, RELEASE,
 };
-use super::paths::{counted_field, counter_of_week, week_of};
+use super::paths::{WeekFilter, counted_field};
 use super::values::{ShortenedVersion, Values};
-use crate::catalogue::field::{Field, Kind, OTHER};
+use crate::catalogue::field::{Field, Kind, OTHER, increase_of};
 use crate::catalogue::{Catalogue, value};
 use crate::values::ranges::{Range, Scale};
 use crate::values::version::{compare_versions, is_digit, is_same_version, release, without_epoch_or_name};
@@ -44,9 +44,6 @@ const GROUPS: [(&str, &str); 9] = [
     ("_omitted", OMITTED),
     ("_back", DOWNGRADED),
 ];
-
-/// The parameter that matches a counter's value on any of the last seven days, as in `_week=exports:1..`.
-pub(super) const WEEK: &str = "_week";
 
 /// The prefix for a field whose path clashes with a reserved parameter, as in `field.period=monthly`.
 const FIELD_PREFIX: &str = "field.";
@@ -97,12 +94,14 @@ pub(super) fn name(field: &str) -> String {
     if let Some((name, _)) = GROUPS.iter().find(|(_, group)| *group == field) {
         return (*name).to_owned();
     }
-    if let Some(counter) = counter_of_week(field) {
-        return format!("{WEEK}={counter}");
+    if let Some((filter, path)) = WeekFilter::of(field) {
+        return format!("{}={path}", filter.parameter());
     }
 
-    let is_reserved =
-        [VERSION, PERIOD, AGAINST, TABLE, WEEK, NOT].contains(&field) || is_ignored(field) || group(field).is_some();
+    let is_reserved = [VERSION, PERIOD, AGAINST, TABLE, NOT].contains(&field)
+        || is_ignored(field)
+        || group(field).is_some()
+        || week_filter(field).is_some();
     if is_reserved { format!("{FIELD_PREFIX}{field}") } else { field.to_owned() }
 }
 
@@ -122,8 +121,9 @@ impl Values {
 /// Formats a field's values as a parameter name and value.
 pub(super) fn write(parameter: &str, field: &str, values: &Values) -> (String, String) {
     let value = values.parameter(field);
-    match counter_of_week(field) {
-        Some(counter) => (WEEK.to_owned(), format!("{counter}:{value}")),
+    match WeekFilter::of(field) {
+        Some((filter @ WeekFilter::Values, counter)) => (filter.parameter().to_owned(), format!("{counter}:{value}")),
+        Some((filter, path)) => (filter.parameter().to_owned(), path.to_owned()),
         None => (parameter.to_owned(), value),
     }
 }
@@ -152,9 +152,16 @@ pub(super) fn read(name: &str, value: &str, catalogue: &Catalogue) -> Result<(St
     if name == VERSION {
         return Ok(read_version(value, catalogue));
     }
-    if name == WEEK {
-        let (counter, values) = split_week(value, catalogue)?;
-        return Ok((week_of(&counter.path), read_values(counter, values).map_err(invalid)?));
+    match week_filter(name) {
+        Some(filter @ WeekFilter::Values) => {
+            let (counter, values) = split_week(value, catalogue)?;
+            return Ok((filter.field(&counter.path), read_values(counter, values).map_err(invalid)?));
+        }
+        Some(filter) => {
+            let number = read_number(filter, value, catalogue).map_err(invalid)?;
+            return Ok((filter.field(&number.path), Values::Exactly("true".to_owned())));
+        }
+        None => {}
     }
 
     if let Some(group) = group(name) {
@@ -195,7 +202,29 @@ fn split_week<'a, 'c>(text: &'a str, catalogue: &'c Catalogue) -> Result<(&'c Fi
     let counter = |colon: usize| counted_field(catalogue, &text[..colon]).filter(|field| field.is_counter());
     let split = text.match_indices(':').find_map(|(colon, _)| Some((counter(colon)?, &text[colon + 1..])));
 
-    split.ok_or_else(|| invalid_value(WEEK, text, "a counter and a value, such as _week=_reports:3.."))
+    let expected = "a counter and a value, such as _week=_reports:3..";
+    split.ok_or_else(|| invalid_value(WeekFilter::Values.parameter(), text, expected))
+}
+
+/// Looks up the field of `_idle` or `_falling`. The error describes the expected field.
+fn read_number<'c>(filter: WeekFilter, path: &str, catalogue: &'c Catalogue) -> Result<&'c Field, String> {
+    // A counter with labels goes by their sum.
+    let field = catalogue.label_sum(path).or_else(|| counted_field(catalogue, path));
+
+    match (filter, field) {
+        (_, Some(field)) if filter.applies_to(field) => Ok(field),
+        (_, Some(field)) if field.total.is_some() => {
+            Err(format!("a counter, such as {}, because a lifetime total never falls", increase_of(path)))
+        }
+        (_, Some(field)) if field.is_counter() && field.kind == Kind::Counts => {
+            Err("a counter whose \"labels\" are listed in the catalogue, so that it has a sum".to_owned())
+        }
+        (WeekFilter::Falling, Some(field)) if field.kind == Kind::TimeSpan => {
+            Err("a counter or a gauge that is not a time span".to_owned())
+        }
+        (WeekFilter::Falling, _) => Err("a counter or a gauge from the catalogue, with one number a report".to_owned()),
+        _ => Err("a counter, which has \"accumulates\": true in the catalogue".to_owned()),
+    }
 }
 
 /// Describes the filter to write instead of a comparison. `version>=2.4` arrives as the name `version>` and the value `2.4`.
@@ -219,6 +248,10 @@ fn invalid_value(name: &str, value: &str, expected: &str) -> String {
 /// Returns the special field for a group parameter such as `_new`.
 fn group(parameter: &str) -> Option<&'static str> {
     GROUPS.iter().find(|(name, _)| *name == parameter).map(|(_, group)| *group)
+}
+
+fn week_filter(parameter: &str) -> Option<WeekFilter> {
+    WeekFilter::ALL.into_iter().find(|filter| filter.parameter() == parameter)
 }
 
 /// Looks up the field for a parameter name, with or without [`FIELD_PREFIX`].

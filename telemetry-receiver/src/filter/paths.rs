@@ -33,8 +33,57 @@ pub(crate) const DOWNGRADED: &str = ".wentBack";
 /// The groups that select by the history of a value, which is given as a [nested filter](super::Selection::nested).
 pub(crate) const HISTORY_GROUPS: [&str; 4] = [EVER, NEVER, LEFT, OMITTED];
 
-/// The prefix of a counter's weekly special field, which holds its values from the last seven days.
-const WEEK_PREFIX: &str = ".week.";
+/// A filter that goes by a field's last seven days. Each has a special field for every path, such as `.week.exports`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WeekFilter {
+    /// Every value of a counter.
+    Values,
+    /// A flag for the installations without an event of a counter.
+    Idle,
+    /// A flag for the installations whose number is far lower than four weeks earlier.
+    Falling,
+}
+
+impl WeekFilter {
+    pub(super) const ALL: [Self; 3] = [Self::Values, Self::Idle, Self::Falling];
+
+    /// Splits a special field into its filter and its path. This is the inverse of [`Self::field`].
+    pub(crate) fn of(field: &str) -> Option<(Self, &str)> {
+        Self::ALL.into_iter().find_map(|filter| Some((filter, field.strip_prefix(filter.prefix())?)))
+    }
+
+    /// Returns the special field for this path.
+    pub(crate) fn field(self, path: &str) -> String {
+        format!("{}{path}", self.prefix())
+    }
+
+    /// Returns whether a field can have this filter. Time spans fall with every restart, and lifetime totals never do.
+    pub(crate) fn applies_to(self, field: &Field) -> bool {
+        let is_number = matches!(field.kind, Kind::Count | Kind::Integer | Kind::Number) && !field.is_list();
+        match self {
+            Self::Values => field.is_counter(),
+            Self::Idle => field.is_counter() && field.kind.scale().is_some(),
+            Self::Falling => is_number && field.total.is_none(),
+        }
+    }
+
+    /// Returns the name of its URL parameter.
+    pub(super) fn parameter(self) -> &'static str {
+        match self {
+            Self::Values => "_week",
+            Self::Idle => "_idle",
+            Self::Falling => "_falling",
+        }
+    }
+
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::Values => ".week.",
+            Self::Idle => ".idle.",
+            Self::Falling => ".falling.",
+        }
+    }
+}
 
 /// Looks up a non-identifier field for a page or filter. Catalogue fields take precedence over derived ones.
 pub(crate) fn counted_field<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
@@ -50,15 +99,20 @@ pub(crate) fn shown_path(field: &Field) -> String {
 
 /// Returns the path of the special field that holds every value reported for a counter in the last seven days.
 pub(crate) fn week_of(counter: &str) -> String {
-    format!("{WEEK_PREFIX}{counter}")
+    WeekFilter::Values.field(counter)
 }
 
 /// Returns the counter's path if `field` is a weekly special field. This is the inverse of [`week_of`].
 pub(crate) fn counter_of_week(field: &str) -> Option<&str> {
-    field.strip_prefix(WEEK_PREFIX)
+    field.strip_prefix(WeekFilter::Values.prefix())
 }
 
-/// Returns the field definition for the sets at `path`. A weekly special field resolves to its counter.
+/// Returns the path from which a [week filter's](WeekFilter) special field is derived, or else `field` itself.
+pub(crate) fn path_of_sets(field: &str) -> &str {
+    WeekFilter::of(field).map_or(field, |(_, path)| path)
+}
+
+/// Returns the field definition for the sets at `path`. A weekly special field resolves to its source.
 pub(crate) fn field_of_sets<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
-    counted_field(catalogue, counter_of_week(path).unwrap_or(path))
+    counted_field(catalogue, path_of_sets(path))
 }

@@ -2,10 +2,11 @@
 
 use super::Query;
 use super::known_days::{KnownDays, week_until};
+use super::segment::levels::FALL_DAYS;
 use crate::catalogue::field::{Field, total_of_increase};
 use crate::catalogue::label_counters::sum_of_labels;
 use crate::dashboard::url_parameters::PERIODS;
-use crate::filter::{GONE, counted_field, counter_of_week};
+use crate::filter::{GONE, WeekFilter, counted_field, path_of_sets};
 use crate::store::sets::is_special;
 use crate::values::day::{Day, WEEK};
 
@@ -55,7 +56,7 @@ impl Query<'_> {
         let mut days = self.days.clone();
         for field in self.needed_sets(&[]) {
             // Skip special sets: if one is missing, it is empty rather than unknown.
-            if !is_special(&field) || counter_of_week(&field).is_some() {
+            if !is_special(&field) || WeekFilter::of(&field).is_some() {
                 days.intersect(&self.days_of(&field).await?);
             }
         }
@@ -93,7 +94,8 @@ impl Query<'_> {
     }
 
     async fn read_days_of(&self, field: &str) -> sqlx::Result<KnownDays> {
-        let path = counter_of_week(field).unwrap_or(field);
+        let path = path_of_sets(field);
+        let is_counter = counted_field(self.catalogue, path).is_some_and(Field::is_counter);
         let label_counter = self.catalogue.label_counters.get(path);
         let stored = self.snapshot.days_with(label_counter.map_or(path, Field::reported_path)).await?;
 
@@ -104,11 +106,14 @@ impl Query<'_> {
             let is_pending = !stored.contains(&self.timeline.last) && self.awaits_recount(path).await?;
             let first_complete = self.first_complete_day(path, stored.first().copied().unwrap_or(Day::EPOCH)).await?;
             if is_pending { self.days.none() } else { self.days.of_increase(&stored, first_complete) }
-        } else if counted_field(self.catalogue, path).is_some_and(Field::is_counter) {
+        } else if is_counter {
             self.days.of_counter(&stored)
         } else {
             self.days.of_field(&stored, &self.timeline)
         };
-        Ok(if counter_of_week(field).is_some() { days.of_weeks() } else { days })
+
+        let Some((filter, _)) = WeekFilter::of(field) else { return Ok(days) };
+        let days = if is_counter { days.of_weeks() } else { days };
+        Ok(if filter == WeekFilter::Falling { days.with_earlier(FALL_DAYS) } else { days })
     }
 }

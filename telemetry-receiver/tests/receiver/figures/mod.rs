@@ -6,6 +6,7 @@ mod field_values;
 mod gauges;
 mod groups;
 mod highlights;
+mod idle_and_falling;
 mod lifetime_totals;
 mod patch_versions;
 mod rates;

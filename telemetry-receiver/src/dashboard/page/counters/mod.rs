@@ -156,7 +156,7 @@ pub(super) fn in_the_last(context: &Context<'_>, days: u64) -> String {
 }
 
 /// Returns the page's last day if `_gone` has moved it to the start of the period.
-fn earlier_last_day(context: &Context<'_>) -> Option<String> {
+pub(super) fn earlier_last_day(context: &Context<'_>) -> Option<String> {
     context.query.url.selection.has(GONE).then(|| long_day(context.query.timeline.last))
 }
 

@@ -3,7 +3,7 @@
 use super::Segment;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
-use crate::filter::counter_of_week;
+use crate::filter::{WeekFilter, counter_of_week, path_of_sets};
 use crate::store::sets::{Sets, is_special};
 use crate::values::day::{Day, WEEK};
 
@@ -100,11 +100,14 @@ async fn why_unknown(query: &Query<'_>) -> sqlx::Result<PageError> {
     }
 
     for field in query.needed_sets(&[]) {
-        if query.has_last_week() && query.awaits_recount(&field).await? {
+        if query.has_last_week() && query.awaits_recount(path_of_sets(&field)).await? {
             return Ok(PageError::RECOUNTING);
         }
     }
-    Ok(PageError::DELETED)
+
+    let is_falling = |field: &String| matches!(WeekFilter::of(field), Some((WeekFilter::Falling, _)));
+    let lacks_earlier_week = query.has_last_week() && query.needed_sets(&[]).iter().any(is_falling);
+    Ok(if lacks_earlier_week { PageError::NO_EARLIER_WEEK } else { PageError::DELETED })
 }
 
 /// Drops the fields that are still in their [first week](crate::dashboard::query::known_days) at the start, and the
