@@ -74,7 +74,7 @@ impl Shared {
         future::pending().await
     }
 
-    /// Renders the overview with the cached highlights. Also returns its period if any have yet to be computed.
+    /// Renders the overview with the cached highlights and departures. Also returns its period if any have yet to be computed.
     pub(super) async fn render_overview(
         self: Arc<Self>,
         parameters: Parameters,
@@ -88,8 +88,8 @@ impl Shared {
 
         let render = async {
             let catalogue_file = self.dashboard.catalogue_file.as_deref();
-            let page = self.overviews.get_or_read(&query, &self.by_version, catalogue_file).await?;
-            let incomplete_period = page.cards.lacks_highlights.then_some(query.url.period);
+            let page = self.overviews.get_or_read(&query, &self.by_version, &self.departures, catalogue_file).await?;
+            let incomplete_period = page.is_pending.then_some(query.url.period);
             Ok((Html(html::overview(&page).into_string()).into_response(), incomplete_period))
         };
 

@@ -68,6 +68,8 @@ impl FieldTable {
     pub(super) const DISTRIBUTION: Self = Self { parameter: "distribution", title: "Distribution" };
     pub(super) const RETENTION: Self = Self { parameter: "retention", title: "Retention" };
     pub(super) const BY_RELEASE: Self = Self { parameter: "by-release", title: "By release" };
+    /// The chart of the overview's "Departures". It is the only table that belongs to no field.
+    pub(super) const WEEKS: Self = Self { parameter: "weeks", title: "Departures by week" };
 
     /// Removes a download's `table` parameter, and returns the table that it names.
     ///
@@ -76,12 +78,13 @@ impl FieldTable {
         parameters: &mut Vec<(String, String)>,
         catalogue: &Catalogue,
     ) -> Result<Option<Self>, String> {
-        let find = |value: &str| FIELD_TABLES.into_iter().find(|table| table.parameter == value);
+        let find = |value: &str| FIELD_TABLES.into_iter().chain([Self::WEEKS]).find(|table| table.parameter == value);
         let is_filter = |value: &str| value.is_empty() || (catalogue.field(TABLE).is_some() && find(value).is_none());
 
         let mut table = None;
         for (_, value) in parameters.extract_if(.., |(name, value)| name == TABLE && !is_filter(value)) {
-            let expected = "Invalid table: expected events, shares, by-version, distribution, retention or by-release";
+            let expected =
+                "Invalid table: expected events, shares, by-version, distribution, retention, by-release or weeks";
             table = Some(find(&value).ok_or(expected)?);
         }
         Ok(table)

@@ -23,6 +23,8 @@ mod damaged_sets;
 #[path = "../receiver/dashboard/main_features.rs"]
 mod dashboard;
 mod database;
+#[path = "../receiver/figures/departures_model.rs"]
+mod departures_model;
 #[path = "../receiver/maintenance/erase.rs"]
 mod erase;
 #[path = "../receiver/counting/expired_days.rs"]

@@ -3,6 +3,7 @@
 //! Scripts parse these files, so documented columns must keep their names, order and values. Add new columns at the end.
 
 mod compressed_text;
+mod departures;
 mod excel;
 mod file;
 mod file_name;
@@ -21,6 +22,7 @@ use super::error::PageError;
 use super::page::field::FieldPage;
 use super::query::Query;
 use super::query::by_version::ByVersionCache;
+use super::query::departures::cache::DeparturesCache;
 use super::query::segment::comparison::Comparison;
 use super::sheet::Sheet;
 use super::url_parameters::FieldTable;
@@ -34,6 +36,7 @@ const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.
 pub(super) async fn respond(
     query: &Query<'_>,
     cache: &ByVersionCache,
+    departures: &DeparturesCache,
     name: &str,
     table: Option<FieldTable>,
     extension: &str,
@@ -48,6 +51,7 @@ pub(super) async fn respond(
 
     let mut file = File::new(extension).ok_or(PageError::NOT_FOUND)?;
     match table {
+        _ if name == "departures" => file.append(departures::table(query, departures, table).await?)?,
         Some(table) => file.append(page_table(query, cache, field, table).await?)?,
         None => write_own_table(query, name, field, &mut file).await?,
     }
@@ -114,7 +118,7 @@ async fn page_table(
     wanted: FieldTable,
 ) -> Result<Sheet, PageError> {
     let Some(field) = field else {
-        let text = "Invalid table: only the downloads of fields and releases have tables. Fix: remove the parameter";
+        let text = "Invalid table: only the downloads of fields, releases and departures have tables. Fix: remove the parameter";
         return Err(PageError::bad_request(text.to_owned()));
     };
 

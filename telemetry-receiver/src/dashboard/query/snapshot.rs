@@ -180,6 +180,10 @@ impl Snapshot {
         self.transaction.lock().await.values_by_day(days, fields).await
     }
 
+    pub(super) async fn reported_on_expired_days(&self) -> sqlx::Result<BTreeMap<Day, Bitmap>> {
+        self.transaction.lock().await.reported_on_expired_days().await
+    }
+
     pub(super) async fn days_with(&self, field: &str) -> sqlx::Result<BTreeSet<Day>> {
         Ok(self.transaction.lock().await.days_with(field).await?.into_iter().collect())
     }

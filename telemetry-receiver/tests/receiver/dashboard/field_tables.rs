@@ -190,7 +190,7 @@ fn wrong_table_is_explained_and_a_field_called_table_still_filters() {
         (
             "fields/version.csv?table=history",
             400,
-            "expected events, shares, by-version, distribution, retention or by-release",
+            "expected events, shares, by-version, distribution, retention, by-release or weeks",
         ),
         ("fields/version.csv?table=retention", 404, "has no “Retention” (its tables: distribution)"),
         ("flags.csv?table=distribution", 400, "only the downloads of fields and releases have tables"),

@@ -133,10 +133,14 @@ fn expire(receiver: &mut TestReceiver) {
 
 #[test]
 fn charts_are_the_same_after_expiry() {
+    // Departures follow single installations, so their weekly chart has no expired days.
+    let daily_tooltips =
+        |page: &DashboardPage| page.attributes("article:not(#departures) .days i", "data-tip").join("|");
+
     for url in UNFILTERED {
         let [expired, retained] = [&SHOPS.expired, &SHOPS.retained].map(|pages| pages.page(url));
 
-        assert_eq!(expired.tooltips(), retained.tooltips(), "{url}");
+        assert_eq!(daily_tooltips(&expired), daily_tooltips(&retained), "{url}");
         assert_eq!(expired.attributes(".sparkline .line", "d"), retained.attributes(".sparkline .line", "d"), "{url}");
     }
 

@@ -2,6 +2,8 @@
 
 mod counter_labels;
 mod counters;
+mod departures;
+mod departures_model;
 mod field_values;
 mod gauges;
 mod groups;

@@ -153,7 +153,7 @@ impl LargeReceiver {
         let started = Instant::now();
         let address = self.receiver.dashboard_address();
 
-        while http::get(&address, "/").body.contains("Still comparing versions") {}
+        while http::get(&address, "/").body.contains("Still comparing") {}
         started.elapsed()
     }
 

@@ -9,6 +9,7 @@ use super::OverviewPage;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::by_version::{ByVersionCache, Source};
+use crate::dashboard::query::departures::cache::DeparturesCache;
 use crate::dashboard::url_parameters::{Period, UrlParameters};
 use crate::values::day::Day;
 
@@ -46,11 +47,12 @@ impl OverviewCache {
         page.refreshed(query, catalogue_file).await.map(Some)
     }
 
-    /// Returns the cached page, or else computes it. A page is kept only once it has all of its highlights.
+    /// Returns the cached page, or else computes it. A page is kept only once it has its highlights and departures.
     pub(crate) async fn get_or_read(
         &self,
         query: &Query<'_>,
         by_version: &ByVersionCache,
+        departures: &DeparturesCache,
         catalogue_file: Option<&Path>,
     ) -> Result<OverviewPage, PageError> {
         if let Some(page) = self.get(query, catalogue_file).await? {
@@ -58,11 +60,11 @@ impl OverviewCache {
         }
 
         let today = Day::today();
-        let page = OverviewPage::read(query, by_version, catalogue_file).await?;
+        let page = OverviewPage::read(query, by_version, departures, catalogue_file).await?;
 
         // Don't cache a page that shows today, as on the first day of data, because every new report changes it.
-        // Don't cache one that lacks highlights either, because the next request may find them.
-        let is_final = query.timeline.last < today && !page.cards.lacks_highlights && !page.cards.has_failed_highlights;
+        // Don't cache one that lacks highlights or departures either, because the next request may find them.
+        let is_final = query.timeline.last < today && !page.is_pending && !page.has_failures;
         if is_cacheable(&query.url) && is_final {
             let cached = Cached { source: Source::read(query).await?, today, page: page.clone() };
             self.0.lock().await.insert(query.url.period, cached);

@@ -8,7 +8,7 @@ use crate::dashboard::page::{Card, Name, ONE_OR_MORE, Row, Table, TableKind};
 use crate::dashboard::query::breakdown::differences::{self, Difference};
 use crate::dashboard::query::overview_history::OverviewHistory;
 use crate::dashboard::query::segment::comparison::Baseline;
-use crate::filter::{RELEASE, field_of_sets};
+use crate::filter::{Condition, RELEASE, field_of_sets};
 
 /// Builds the "Largest changes" or "Compared with all installations" card, unless the baseline is too small.
 pub(super) fn card(
@@ -59,16 +59,21 @@ fn with_rows(context: &Context<'_>, differences: Vec<Difference>) -> Vec<(Differ
 }
 
 fn difference_row(context: &Context<'_>, difference: &Difference) -> Row {
+    let cells = context.compared_cells(&difference.filter, Some(difference.selected), Some(difference.baseline));
+    Row::new(row_name(context, &difference.filter.conditions), cells)
+}
+
+/// Names the row of some conditions on one field, with a link to the field's page.
+pub(super) fn row_name(context: &Context<'_>, conditions: &[Condition]) -> Name {
     let catalogue = context.query.catalogue;
-    let conditions = &difference.filter.conditions;
     let mut name = context.filter_name(conditions);
 
-    let path = difference.filter.fields().next().unwrap_or_default();
+    let path = conditions.iter().flat_map(Condition::fields).next().unwrap_or_default();
     if let Some(field) = field_of_sets(catalogue, if path == RELEASE { catalogue.release() } else { path }) {
         if field.kind.scale().is_some() && name.value.is_none() {
             name.title.words += ONE_OR_MORE;
         }
         name.title = context.field_link(field, &name.title.words);
     }
-    Row::new(name, context.compared_cells(&difference.filter, Some(difference.selected), Some(difference.baseline)))
+    name
 }

@@ -5,6 +5,7 @@ mod cards;
 mod churn;
 mod counter_rows;
 mod counters;
+mod departures;
 mod differences;
 mod field_rows;
 mod headline;
@@ -23,7 +24,7 @@ use super::context::Context;
 use super::expiry;
 use super::frame::{Download, Frame};
 use super::releases::bands::Bands;
-use super::warnings;
+use super::{Card, warnings};
 use crate::catalogue::Catalogue;
 use crate::catalogue::stored::START_FROM_STORED;
 use crate::dashboard::error::PageError;
@@ -31,9 +32,12 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::breakdown::card_fields;
 use crate::dashboard::query::by_version::ByVersionCache;
 use crate::dashboard::query::counters::Counters;
+use crate::dashboard::query::departures::Departures;
+use crate::dashboard::query::departures::cache::{DeparturesCache, Progress};
 use crate::dashboard::query::overview_history::OverviewHistory;
 use crate::dashboard::query::segment::comparison::Comparison;
 use crate::dashboard::query::totals::versions::version_path;
+use crate::dashboard::url_parameters::FieldTable;
 use crate::filter::{MIXED, RELEASE, counted_field};
 use crate::policy::PUBLIC_MINIMUM;
 use crate::store::sets::{NODES, OLDEST, REPORTS, digits_of};
@@ -51,7 +55,13 @@ pub(crate) struct OverviewPage {
     /// The explanation shown when there are no cards.
     pub(crate) message: Option<String>,
     pub(crate) cards: Cards,
+    /// It is separate from `cards`, because a version can have departures although nobody runs it any more.
+    pub(crate) departures: Option<Card>,
     pub(crate) new_fields: Option<NewFields>,
+    /// Whether the background task has yet to compute highlights or departures.
+    pub(crate) is_pending: bool,
+    /// Whether it failed to compute some of them. They will be retried.
+    has_failures: bool,
 }
 
 impl OverviewPage {
@@ -59,6 +69,7 @@ impl OverviewPage {
     pub(crate) async fn read(
         query: &Query<'_>,
         cache: &ByVersionCache,
+        departures: &DeparturesCache,
         catalogue_file: Option<&Path>,
     ) -> Result<Self, PageError> {
         let mut fields = card_fields::all(query.catalogue);
@@ -84,8 +95,19 @@ impl OverviewPage {
             Some(_) => Cards::default(),
             None => Cards::read(&context, rows.finish(&context, &fields), &history, bands, cache).await?,
         };
-        let expiry_note = expiry::note(query).await?;
-        Ok(Self { frame, expiry_note, headline, message, cards, new_fields })
+        let progress = if Departures::are_shown(query) { Some(departures.without_search(query).await?) } else { None };
+
+        Ok(Self {
+            frame,
+            expiry_note: expiry::note(query).await?,
+            headline,
+            message,
+            departures: progress.as_ref().map(|progress| departures::card(&context, progress)),
+            new_fields,
+            is_pending: cards.lacks_highlights || matches!(progress, Some(Progress::Pending)),
+            has_failures: cards.has_failed_highlights || matches!(progress, Some(Progress::Failed)),
+            cards,
+        })
     }
 
     /// Reloads the warnings, the footer and the new fields, which can change with every report.
@@ -105,6 +127,10 @@ async fn read_frame(context: &Context<'_>) -> sqlx::Result<Frame> {
     // Past use comes from the daily totals, which can be filtered only by release.
     if context.query.url.selection.is_by_release() {
         downloads.push(Download::new(context, "Unused features", "unused"));
+    }
+    if Departures::are_shown(context.query) {
+        downloads.push(Download::new(context, "Departures", "departures"));
+        downloads.push(Download::of_field_table(context, "departures", FieldTable::WEEKS));
     }
     Frame::read(context, downloads).await
 }

@@ -18,7 +18,7 @@ use crate::dashboard::url_parameters::Period;
 use crate::values::day::Day;
 
 /// How long the overview goes without a table that failed, before it asks for it again.
-const RETRY_DELAY: Duration = Duration::from_mins(1);
+pub(crate) const RETRY_DELAY: Duration = Duration::from_mins(1);
 
 #[derive(Default)]
 pub(crate) struct ByVersionCache(Mutex<Option<Cached>>);

@@ -67,7 +67,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use croaring::Bitmap;
 
 use self::attribution::Reader;
-pub(crate) use self::cache::{ByVersionCache, Source, Tables};
+pub(crate) use self::cache::{ByVersionCache, RETRY_DELAY, Source, Tables};
 use self::census::Census;
 pub(crate) use self::groups::Group;
 use self::groups::scores::ScoresByVersion;
