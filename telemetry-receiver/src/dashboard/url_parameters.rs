@@ -6,8 +6,8 @@ use std::fmt;
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::Field;
 use crate::filter::{
-    AGAINST, Condition, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, WeekFilter,
-    counted_field, is_comparison, is_ignored, path_of_sets,
+    AGAINST, Condition, GONE, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, WeekFilter, counted_field, is_comparison,
+    is_ignored, path_of_sets,
 };
 use crate::values::day::{Day, WEEK};
 
@@ -130,20 +130,29 @@ impl UrlParameters {
 
     /// Returns whether the filter selects only installations that are new in this period.
     pub(super) fn selects_newcomers(&self) -> bool {
-        self.selection.has(NEWCOMERS) && self.selection.texts(NEWCOMERS).all(|value| value == "true")
+        self.selects_only(NEWCOMERS)
+    }
+
+    /// Returns whether the filter selects only installations that were lost in this period.
+    pub(super) fn selects_gone(&self) -> bool {
+        self.selects_only(GONE)
     }
 
     /// Returns whether the filter can be evaluated on an installation's first active day, as "Retention" requires. That
     /// rules out filters that depend on later events, on a whole week, or on the sizes of other installations.
     pub(super) fn selects_by_first_values(&self) -> bool {
-        let mut groups = [NEWCOMERS, GONE, DOWNGRADED, LARGEST].into_iter().chain(HISTORY_GROUPS);
-        !groups.any(|group| self.selection.has(group)) && !self.selection.has_week()
+        let has_group = [NEWCOMERS, GONE, LARGEST].into_iter().any(|group| self.selection.has(group));
+        !has_group && !self.selection.is_by_history() && !self.selection.has_week()
     }
 
     pub(super) fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
         let mut changed = self.clone();
         change(&mut changed);
         changed
+    }
+
+    fn selects_only(&self, group: &'static str) -> bool {
+        self.selection.has(group) && self.selection.texts(group).all(|value| value == "true")
     }
 }
 

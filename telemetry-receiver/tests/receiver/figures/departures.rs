@@ -167,3 +167,38 @@ fn public_dashboard_has_no_departures() {
     }
     assert_eq!(receiver.get("/?_idle=shop.orders").status, 400);
 }
+
+#[test]
+fn filters_that_depend_on_the_outcome_have_neither_departures_nor_growth() {
+    let receiver = without_mail(&[]);
+
+    for filter in ["_ever=shop.mail:true", "_never=shop.mail:true", "_left=shop.mail:true", "_back=1.0"] {
+        let page = receiver.page(&format!("/?{filter}"));
+        assert_eq!(page.texts("#departures, .first b"), [""; 0], "{filter}");
+        assert!(page.find_figure("Gone").is_none(), "{filter}");
+        assert_contains(
+            &page.text(),
+            "selects only installations that are still active, so there are no growth figures",
+        );
+        assert_eq!(receiver.get(&format!("/api/v1/departures.csv?{filter}")).status, 404, "{filter}");
+    }
+
+    let page = receiver.page("/?_gone=true&_ever=shop.mail:true");
+    assert_contains(&page.text(), "only installations that are still active, so none of them is gone");
+}
+
+#[test]
+fn page_of_the_gone_says_which_day_it_shows_and_links_to_the_card() {
+    let receiver = without_mail(&[]);
+    let sentence = "These are the lost installations as they were on 9 November, not when they left";
+
+    let page = receiver.page("/?_gone=true&_week=shop.orders:1..");
+    assert_contains(&page.texts("main > :first-child")[0], sentence);
+    assert_eq!(page.attributes(".notice a", "href"), ["?#departures"]);
+    assert_eq!(page.texts(".chip")[1], "Shop › Orders: Any in the 7 days until 9 November ✕");
+    assert_eq!(page.texts("#departures"), [""; 0]);
+
+    let field = receiver.page("/fields/shop.mail?_gone=true&period=30d");
+    assert_eq!(field.attributes(".notice a", "href"), ["../?period=30d#departures"]);
+    assert_eq!(receiver.page("/?_gone=false").texts(".notice"), [""; 0]);
+}

@@ -27,10 +27,18 @@ pub(crate) struct Headline {
 
 impl Headline {
     pub(super) fn new(context: &Context<'_>, history: &OverviewHistory) -> Self {
-        let at_start = context.query.past().zip(history.trend.first().and_then(|first| first.installations));
+        let mut at_start = context.query.past().zip(history.trend.first().and_then(|first| first.installations));
+        let mut footnote = None;
+
+        // Those who have gone are missing from the start too, so the selection could only seem to grow.
+        if context.query.url.selection.is_by_history() {
+            at_start = None;
+            footnote = Some(
+                "A filter on past values selects only installations that are still active, so there are no growth figures.",
+            );
+        }
 
         let mut figures = Vec::new();
-        let mut footnote = None;
         if let Some((start, count)) = at_start {
             figures.push(start_figure(context, start, count));
 
