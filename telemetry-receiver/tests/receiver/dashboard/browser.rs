@@ -32,7 +32,7 @@ const UPTIME_LAYOUT: &str = "(() => {
 fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     let is_update = env::var_os("UPDATE_EXPECT").is_some();
     // The screenshot shows the demo fleet. The frozen clock keeps it reproducible.
-    let fleet = fleet(if is_update { 200 } else { 60 }, 91).with_backup_plugin();
+    let fleet = fleet(if is_update { 200 } else { 60 }, 91).with_backup_plugin().with_causes_to_leave();
     let (receiver, _) = with_fleet(&fleet, &["--product", "Simulated KurrentDB"]);
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
@@ -72,7 +72,7 @@ fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     assert_contains(browser.evaluate("document.title").unwrap().as_str().unwrap(), "Simulated KurrentDB usage");
     if is_update {
         browser.evaluate("document.body.style.fontFamily = 'Inter'").unwrap();
-        let end = "document.querySelector('.split').closest('article').getBoundingClientRect().bottom + 12";
+        let end = "document.querySelector('#departures').getBoundingClientRect().bottom + 12";
         let end = browser.evaluate(end).unwrap();
         let image = browser.picture(1280, &end).unwrap();
         fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/dashboard.png"), image).unwrap();

@@ -219,12 +219,16 @@ fn erase_refuses_filters_that_reports_cannot_answer() {
 }
 
 #[test]
-fn demo_highlights_only_the_elections_and_failed_backups_of_its_faulty_version() {
-    let (receiver, _) = with_fleet(&fleet(200, 91).with_backup_plugin(), &[]);
+fn demo_shows_only_the_faults_and_causes_to_leave_that_it_simulates() {
+    let (receiver, _) = with_fleet(&fleet(200, 91).with_backup_plugin().with_causes_to_leave(), &[]);
     let overview = receiver.page("/");
 
     assert_eq!(overview.texts(".high").len(), 2);
     assert_contains(&overview.row("Counters", "Restarts and elections"), "after upgrading to 25.9.0");
     assert_contains(&overview.row("Rates", "Failed backups"), "after upgrading to 25.9.0 on CPU architecture: Arm64");
     assert_contains(&overview.row("Counters", "Data written"), "GiB");
+
+    // The tour shows these rows.
+    let falling = "Data written: Falling to under half in 4 weeks | 16 | <1 | 19× | 3";
+    assert_eq!(overview.rows("Departures"), ["Release: 25.9.0 | 55 | 12 | 4.6× | 8", falling]);
 }
