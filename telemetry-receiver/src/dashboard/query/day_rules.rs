@@ -2,7 +2,6 @@
 
 use super::Query;
 use super::known_days::{KnownDays, week_until};
-use super::segment::levels::FALL_DAYS;
 use crate::catalogue::field::{Field, total_of_increase};
 use crate::catalogue::label_counters::sum_of_labels;
 use crate::dashboard::url_parameters::PERIODS;
@@ -114,6 +113,6 @@ impl Query<'_> {
 
         let Some((filter, _)) = WeekFilter::of(field) else { return Ok(days) };
         let days = if is_counter { days.of_weeks() } else { days };
-        Ok(if filter == WeekFilter::Falling { days.with_earlier(FALL_DAYS) } else { days })
+        Ok(if filter == WeekFilter::Falling { days.of_falling() } else { days })
     }
 }

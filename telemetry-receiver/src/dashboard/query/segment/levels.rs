@@ -11,13 +11,10 @@ use croaring::Bitmap;
 use super::unknown_values::in_week;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
-use crate::dashboard::query::known_days::KnownDay;
+use crate::dashboard::query::known_days::{FALL_DAYS, KnownDay};
 use crate::filter::{WeekFilter, counted_field, week_of};
 use crate::store::sets::{ACTIVE, ALL, Sets, persistent, union};
 use crate::values::ranges::Range;
-
-/// How many days earlier a falling number was higher.
-pub(crate) const FALL_DAYS: i64 = 28;
 
 /// One bucket would be too few, because a steady number can cross a bucket's limit.
 const FALL_BUCKETS: i64 = 2;
