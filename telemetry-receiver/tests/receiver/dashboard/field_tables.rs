@@ -193,7 +193,7 @@ fn wrong_table_is_explained_and_a_field_called_table_still_filters() {
             "expected events, shares, by-version, distribution, retention, by-release or weeks",
         ),
         ("fields/version.csv?table=retention", 404, "has no “Retention” (its tables: distribution)"),
-        ("flags.csv?table=distribution", 400, "only the downloads of fields and releases have tables"),
+        ("flags.csv?table=distribution", 400, "only the downloads of fields, releases and departures have tables"),
     ] {
         let response = receiver.get(&format!("/api/v1/{url}"));
         assert_eq!(response.status, status, "{url}");
