@@ -8,7 +8,7 @@ use crate::store::sets::Sets;
 use crate::values::day::Day;
 
 /// The limit of one page's cache. It holds a few counters of one day with a million installations.
-const MAX_BYTES: usize = 32 << 20;
+const MAX_BYTES: usize = 24 << 20;
 
 pub(crate) struct SetCache {
     entries: LruCache<Key, Sets>,
@@ -62,10 +62,10 @@ impl Default for SetCache {
 mod tests {
     use super::*;
 
-    /// Returns sets of about 10 MB.
+    /// Returns sets of about 7.5 MB.
     fn large_sets() -> Sets {
         let mut sets = Sets::default();
-        sets.add("x", "", (0..80_000_000).step_by(4_096).flat_map(|start| (start..start + 512).step_by(2)).collect());
+        sets.add("x", "", (0..60_000_000).step_by(4_096).flat_map(|start| (start..start + 512).step_by(2)).collect());
         sets
     }
 
