@@ -34,6 +34,18 @@ impl Catalogue {
     pub(crate) fn label_counters_of(&self, field: &Field) -> Vec<&Field> {
         labels(field).filter_map(|label| self.label_counter(&field.path, label)).collect()
     }
+
+    /// Returns whether a counter is that of a label which `names` merges with another label.
+    pub(crate) fn shares_display_name(&self, counter: &Field) -> bool {
+        let Some((field, label)) = self.field(counter.reported_path()).zip(counter.counted_label()) else {
+            return false;
+        };
+        let name = |label| field.names.get(label).map_or(label, String::as_str);
+
+        // The old label may no longer be listed.
+        let mut known = labels(field).chain(field.names.keys().map(String::as_str));
+        known.any(|other| other != label && name(other) == name(label))
+    }
 }
 
 impl Field {

@@ -244,13 +244,19 @@ fn faster_release_does_not_displace_a_slower_one() {
 }
 
 #[test]
-fn renamed_label_is_not_highlighted() {
+fn label_that_replaces_another_is_highlighted_unless_they_have_the_same_display_name() {
     let renamed = json!({ "searches": { "fast": 60, "sluggish": 40 } });
-    let mut receiver =
-        with_lines(&fields_with(&["fast", "slow", "sluggish"]), &[], upgrade(&searches(60, 40), &renamed));
+    let mut fields = fields_with(&["fast", "slow", "sluggish"]);
+    let mut receiver = with_lines(&fields, &[], upgrade(&searches(60, 40), &renamed));
+    assert_eq!(receiver.page("/").texts(".highlights b"), ["Shop › Searches (sluggish)"]);
+
+    fields[0]["names"] = json!({ "sluggish": "slow" });
+    change_catalogue(&mut receiver, &fields);
     assert_eq!(receiver.page("/").texts(".high"), [""; 0]);
 
-    change_catalogue(&mut receiver, &fields_with(&["fast", "sluggish"]));
+    let mut without_old_label = fields_with(&["fast", "sluggish"]);
+    without_old_label[0]["names"] = json!({ "slow": "Slow", "sluggish": "Slow" });
+    change_catalogue(&mut receiver, &without_old_label);
     assert_eq!(receiver.page("/").texts(".high"), [""; 0]);
     assert_eq!(receiver.page("/fields/shop.searches%5Bsluggish%5D?_nodes=1").texts(".high"), [""; 0]);
 }

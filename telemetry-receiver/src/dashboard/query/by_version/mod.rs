@@ -57,7 +57,6 @@ mod highlight;
 mod outliers;
 mod pairing;
 mod pairs;
-mod renames;
 mod reports;
 mod sample;
 mod tally;
@@ -151,8 +150,6 @@ pub(crate) struct Version {
     /// The sum of all reports.
     pub(crate) total: f64,
     pub(crate) installations: u64,
-    /// Whether any of the version's reports has a value above 0, whatever the filter.
-    has_any: bool,
     /// Identifies the row in other tables. Unlike `name`, it doesn't depend on the filter.
     sort_key: String,
 }
@@ -198,24 +195,12 @@ impl ByVersion {
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
     /// distort the result.
     async fn read(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let (tables, scores) = Self::read_without_groups(query, Side::Selected, measure, counters).await?;
+        let (tables, scores) = Self::compare(query, Side::Selected, measure, counters).await?;
         let groups = groups::find(query, measure, counters, &tables, scores).await?;
         Ok(tables.into_iter().zip(groups).map(|(table, groups)| Self { groups, ..table }).collect())
     }
 
-    /// Returns the tables, and the scores from which each one's groups can be found.
-    async fn read_without_groups(
-        query: &Query<'_>,
-        side: Side,
-        measure: &Measure,
-        counters: &[&Field],
-    ) -> sqlx::Result<(Vec<Self>, Vec<ScoresByVersion>)> {
-        let (mut tables, scores) = Self::compare(query, side, measure, counters).await?;
-        renames::remove_highlights(query, side, measure, counters, &mut tables).await?;
-        Ok((tables, scores))
-    }
-
-    /// Computes each counter's table by itself.
+    /// Returns each counter's table, and the scores from which its groups can be found.
     async fn compare(
         query: &Query<'_>,
         side: Side,

@@ -184,19 +184,6 @@ impl Reports {
         (0..self.rows.installations.len()).map(|row| self.get(row))
     }
 
-    /// Returns, for each version, whether any of its reports has a value above 0.
-    pub(super) fn versions_with_any(&self) -> Vec<bool> {
-        let mut has_any = vec![false; self.rows.versions.len()];
-        for (row, report) in self.all().enumerate() {
-            if report.value > 0.0
-                && let Some(version) = has_any.get_mut(self.rows.version(row))
-            {
-                *version = true;
-            }
-        }
-        has_any
-    }
-
     fn new(rows: Arc<Rows>, values: Arc<Column>, denominator: Option<Arc<Column>>) -> Self {
         let mut reports = Self { rows, values, denominator, isolated_outliers: Outliers::default() };
         reports.isolated_outliers = isolated_outliers(reports.all());

@@ -24,6 +24,8 @@ use crate::values::version::compare_versions;
 pub(super) struct Tally<'a> {
     field: &'a Field,
     is_rate: bool,
+    /// Whether the counter is a label with the display name of another. Its rise from 0 is then only a rename.
+    is_renamed: bool,
     /// The installations whose upgrades are scored, or `None` if the table gets no groups.
     scored: Option<Scored>,
     /// The rows, keyed by their version's sort key.
@@ -46,8 +48,6 @@ struct VersionTally {
     all: Sums,
     /// All reports except those of outliers.
     ordinary: Sums,
-    /// Whether any report has a value above 0, even one that the filter doesn't select.
-    has_any: bool,
     /// The pairs of the installations that upgraded to this version.
     upgraded: PairSums,
     /// The per-pair differences of `upgraded`, for the significance test.
@@ -68,6 +68,7 @@ impl<'a> Tally<'a> {
             field,
             scored,
             is_rate: measure.denominator(field).is_some(),
+            is_renamed: query.catalogue.shares_display_name(field),
             rows: BTreeMap::new(),
             moves: Moves::default(),
         }
@@ -76,13 +77,11 @@ impl<'a> Tally<'a> {
     pub(super) fn add_day(&mut self, day: &TalliedDay<'_>) {
         // A control group is summed only if an upgrade is paired with its day.
         let controls: Vec<_> = day.earlier.iter().map(|days| LazyCell::new(|| ControlGroup::new(*days))).collect();
-        let versions_with_any = LazyCell::new(|| day.reports.versions_with_any());
 
         let versions = day.reports.rows.versions.iter().enumerate();
         for (index, version) in versions.filter(|(index, _)| !day.selected[*index].is_empty()) {
             let row = self.rows.entry(version.sort_key.clone()).or_default();
             let highest = row.add_reports(day, index);
-            row.has_any = row.has_any || row.all.total.events > 0.0 || versions_with_any[index];
 
             let earlier_outliers = Outliers::find(day.all_upgrades(index).map(|pair| pair.before));
             let later_outliers = if day.are_victims(&highest, index) { Outliers::default() } else { highest };
@@ -136,20 +135,21 @@ impl<'a> Tally<'a> {
         let moves = if control.is_some() { row.moves } else { self.moves };
         let only_grows = !self.field.is_counter() && moves.only_grows();
 
+        let is_rename = self.is_renamed && upgrade.is_some_and(|upgrade| upgrade.before == 0.0);
+
         let name = if senders.names.len() == 1 { senders.names.first()?.as_str() } else { sort_key };
         Some(Version {
             filter: RowFilter::versions(path, senders.names.iter().map(String::as_str)).pop()?,
             name: name.to_owned(),
             upgrade,
             control,
-            is_highlighted: stands_out && !only_grows && self.field.can_be_highlighted(),
+            is_highlighted: stands_out && !is_rename && !only_grows && self.field.can_be_highlighted(),
             average: row.ordinary.per_day()?,
             rate: if self.is_rate { row.all.total.rate() } else { row.ordinary.total.rate() },
             rate_without_outliers: row.ordinary.total.rate(),
             days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
             total: row.all.total.events,
             installations,
-            has_any: row.has_any,
             sort_key: sort_key.to_owned(),
         })
     }
