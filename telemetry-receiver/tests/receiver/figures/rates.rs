@@ -71,10 +71,21 @@ fn large_customers_are_part_of_a_versions_rate_and_of_its_change() {
         _ => shop(1, 100),
     });
 
-    // The exact change is +394%, but large values are stored rounded.
+    // Each of the six weighs as much as 5.5 of the others. That gives +104%, but large values are stored rounded.
     let row = receiver.page(PAGE).row("By version", "2.0.0 1.0% without outliers");
-    assert_eq!(row, "+398% | 0% | 5.0% | 100% | 100");
-    assert_contains(&receiver.page("/").texts(".highlights a")[0], "+398% Shop › Failures after upgrading to 2.0.0");
+    assert_eq!(row, "+105% | 0% | 5.0% | 100% | 100");
+    assert_contains(&receiver.page("/").texts(".highlights a")[0], "+105% Shop › Failures after upgrading to 2.0.0");
+}
+
+#[test]
+fn few_large_customers_do_not_hide_a_regression_of_all_others() {
+    let receiver = upgrade_of_120(|number, version| match (number, version) {
+        (..=5, _) => shop(1_024, 102_400),
+        (_, "2.0.0") => shop(3, 100),
+        _ => shop(1, 100),
+    });
+
+    assert_eq!(receiver.page(PAGE).texts("#by-version .high"), ["+155%"]);
 }
 
 #[test]

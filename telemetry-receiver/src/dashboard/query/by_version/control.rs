@@ -75,7 +75,7 @@ impl ControlGroup {
                     && include(&pair)
                 {
                     part.pairs += 1;
-                    part.sums.add(&pair);
+                    part.sums.add(&pair.scaled(days.limit));
                     part.moves.count(&pair);
                 }
             }

@@ -53,8 +53,7 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 
 impl Differences {
     #[inline]
-    pub(super) fn add(&mut self, pair: &Pair) {
-        let Pair { before, after } = pair.scaled();
+    pub(super) fn add(&mut self, Pair { before, after }: &Pair) {
         let (before, after) = (before.value / before.days, after.value / after.days);
         if before == 0.0 && after == 0.0 {
             return;

@@ -41,7 +41,7 @@
 //!
 //! A version's rate divides the plain sums of all of its reports, like the page's headline, so large customers weigh
 //! more. Its changes must not move when traffic shifts between customers, so each pair is first
-//! [scaled](pairs::Pair::scaled) to a common denominator.
+//! [scaled](pairs::Pair::scaled) to a common denominator, which [is limited](WeightLimit) for the largest ones.
 //!
 //! # Large fleets
 //!
@@ -72,6 +72,7 @@ pub(crate) use self::groups::Group;
 use self::groups::scores::ScoresByVersion;
 pub(crate) use self::highlight::HIGHLIGHT_FACTOR;
 use self::pairing::{PairedDays, Pairing, select};
+use self::pairs::WeightLimit;
 use self::reports::ReportDay;
 use self::sample::Sample;
 use self::tally::{TalliedDay, Tally};
@@ -314,13 +315,15 @@ async fn add_up<'c>(
 /// order of preference.
 fn add_day(tallies: &mut [Tally<'_>], census: &Census, day: &ReportDay, earlier: &[&ReportDay], selected: &Bitmap) {
     let selected = select(&day.rows, selected);
+    let limit = WeightLimit::new(day.denominators(&selected));
     let pair_with = |earlier: &&ReportDay| Pairing::new(&earlier.rows, &day.rows, &selected, &census.with_field);
     let pairings: Vec<_> = earlier.iter().map(pair_with).collect();
 
     for (index, (tally, reports)) in tallies.iter_mut().zip(&day.by_counter).enumerate() {
         let earlier_reports = earlier.iter().map(|earlier| &earlier.by_counter[index]);
         let paired = pairings.iter().zip(earlier_reports);
-        let paired: Vec<_> = paired.map(|(pairing, earlier)| PairedDays { pairing, earlier, later: reports }).collect();
+        let paired: Vec<_> =
+            paired.map(|(pairing, earlier)| PairedDays { pairing, earlier, later: reports, limit }).collect();
         tally.add_day(&TalliedDay { reports, selected: &selected, earlier: &paired });
     }
 }

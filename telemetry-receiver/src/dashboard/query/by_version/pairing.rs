@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use croaring::Bitmap;
 
 use super::attribution::VersionReports;
-use super::pairs::{Pair, Report};
+use super::pairs::{Pair, Report, WeightLimit};
 use super::reports::{Reports, Rows};
 use crate::store::sets::columns::mark;
 use crate::values::version::{compare_ignoring_commit, without_build_metadata};
@@ -32,6 +32,8 @@ pub(super) struct PairedDays<'r> {
     pub(super) pairing: &'r Pairing,
     pub(super) earlier: &'r Reports,
     pub(super) later: &'r Reports,
+    /// The limit of the later day.
+    pub(super) limit: WeightLimit,
 }
 
 /// Returns the rows of the `selected` installations.

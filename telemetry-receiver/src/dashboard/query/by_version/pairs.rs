@@ -2,6 +2,10 @@
 
 use super::{Averages, MIN_COMPARED_REPORTS, MIN_INSTALLATIONS};
 use crate::dashboard::query::counters::rates::Quotient;
+use crate::dashboard::query::totals::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS};
+
+/// A pair of a rate weighs at most this share of its day's denominators, without those of the largest installations.
+const MAX_WEIGHT: f64 = 0.05;
 
 /// What one installation reported on one day. Its nodes are combined into one report.
 #[derive(Clone, Copy)]
@@ -21,6 +25,11 @@ pub(super) struct Pair {
     pub(super) before: Report,
     pub(super) after: Report,
 }
+
+/// The denominator to which the larger report in a pair of a rate is scaled down, so that a few large customers can't
+/// decide the change for everyone.
+#[derive(Clone, Copy)]
+pub(super) struct WeightLimit(f64);
 
 /// A field's sum over some reports, and what it can be divided by.
 #[derive(Clone, Copy, Default)]
@@ -53,23 +62,42 @@ impl Report {
     }
 }
 
+impl WeightLimit {
+    /// Derives the limit from the denominators of a day's selected reports.
+    pub(super) fn new(denominators: impl Iterator<Item = f64>) -> Self {
+        let mut denominators: Vec<_> = denominators.filter(|denominator| *denominator > 0.0).collect();
+        if denominators.is_empty() {
+            return Self(f64::INFINITY);
+        }
+
+        // Without the largest, the limit doesn't grow with the very customers that it should restrain.
+        let largest = MAX_OUTLIERS.min(denominators.len() as u64 / INSTALLATIONS_PER_OUTLIER) as usize;
+        denominators.select_nth_unstable_by(largest, |one, other| other.total_cmp(one));
+        Self(MAX_WEIGHT * denominators[largest..].iter().sum::<f64>())
+    }
+}
+
 impl Pair {
     /// Gives both reports of a rate [a common denominator](Quotient::with_common_denominator). Then only a change in the
     /// installation's own rate makes them differ, and not a change in its traffic. Other pairs stay as they are.
     #[inline]
-    pub(super) fn scaled(self) -> Self {
+    pub(super) fn scaled(self, limit: WeightLimit) -> Self {
         if self.after.denominator.is_none() {
             return self;
         }
 
-        let [before, after] = Quotient::with_common_denominator(self.before.quotient(), self.after.quotient());
+        let (before, after) = (self.before.quotient(), self.after.quotient());
+        let larger = before.denominator.max(after.denominator);
+        let weight = if larger > limit.0 { limit.0 / larger } else { 1.0 };
+
+        let [before, after] = Quotient::with_common_denominator(before, after);
         let report = |Quotient { events, denominator }, original| Report {
             value: events,
             denominator: Some(denominator),
             days: 1.0,
             ..original
         };
-        Self { before: report(before, self.before), after: report(after, self.after) }
+        Self { before: report(before * weight, self.before), after: report(after * weight, self.after) }
     }
 }
 
@@ -93,9 +121,9 @@ impl Sums {
 }
 
 impl PairSums {
+    /// Adds a [scaled](Pair::scaled) pair.
     #[inline]
-    pub(super) fn add(&mut self, pair: &Pair) {
-        let Pair { before, after } = &pair.scaled();
+    pub(super) fn add(&mut self, Pair { before, after }: &Pair) {
         self.before.add(before);
         self.after.add(after);
         if !self.with_any.are_enough() && (before.value > 0.0 || after.value > 0.0) {
@@ -135,5 +163,50 @@ impl Witnesses {
         if !self.0.contains(&installation) {
             self.0.push(installation);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::iter;
+
+    use super::*;
+
+    fn pair(before: (f64, f64), after: (f64, f64)) -> Pair {
+        let report = |(value, per)| Report { installation: 1, value, bucket: 1, days: 1.0, denominator: Some(per) };
+        Pair { before: report(before), after: report(after) }
+    }
+
+    fn scaled_events(pair: Pair, limit: f64) -> (f64, f64) {
+        let Pair { before, after } = pair.scaled(WeightLimit(limit));
+        (before.value, after.value)
+    }
+
+    #[test]
+    fn limit_ignores_the_ten_largest_but_at_most_a_tenth() {
+        let limit = |large, small| WeightLimit::new(iter::repeat_n(1e6, large).chain(iter::repeat_n(100.0, small))).0;
+
+        assert_eq!(limit(10, 200), 1_000.0);
+        assert_eq!(limit(11, 200), 51_000.0);
+        assert_eq!(limit(2, 18), 90.0);
+        assert_eq!(limit(3, 17), 50_085.0);
+    }
+
+    #[test]
+    fn day_without_denominators_has_no_limit() {
+        assert_eq!(WeightLimit::new([0.0, 0.0].into_iter()).0, f64::INFINITY);
+    }
+
+    #[test]
+    fn limit_scales_both_reports_by_the_larger_denominator() {
+        let doubled = pair((8.0, 1_024.0), (48.0, 3_072.0));
+
+        assert_eq!(scaled_events(doubled, 3_072.0), (6.0, 12.0));
+        assert_eq!(scaled_events(doubled, 768.0), (1.5, 3.0));
+    }
+
+    #[test]
+    fn report_without_a_denominator_keeps_its_events() {
+        assert_eq!(scaled_events(pair((8.0, 1_024.0), (5.0, 0.0)), 2_000.0), (0.0, 5.0));
     }
 }

@@ -7,6 +7,7 @@ use croaring::Bitmap;
 
 use super::attribution::{AttributedDay, VersionReports};
 use super::outliers::{Outliers, isolated_outliers};
+use super::pairing::RowsByVersion;
 use super::pairs::Report;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
@@ -104,6 +105,12 @@ impl ReportDay {
             }
         }
         Ok(Self { rows, by_counter })
+    }
+
+    /// Iterates over the denominators of some rows. All rates of a measure have the same ones, and other fields none.
+    pub(super) fn denominators(&self, rows: &RowsByVersion) -> impl Iterator<Item = f64> {
+        let column = self.by_counter.iter().find_map(|reports| reports.denominator.as_ref());
+        rows.iter().flatten().filter_map(move |row| Some(column?.get(*row as usize)?.number))
     }
 }
 

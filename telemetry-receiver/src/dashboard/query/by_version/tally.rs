@@ -9,7 +9,7 @@ use super::groups::scores::{Scored, ScoresByVersion, Upgraders};
 use super::highlight::{Differences, Moves, is_highlighted};
 use super::outliers::{Highest, Outliers};
 use super::pairing::{PairedDays, RowsByVersion};
-use super::pairs::{Pair, PairSums, Report, Sums};
+use super::pairs::{Pair, PairSums, Report, Sums, WeightLimit};
 use super::reports::Reports;
 use super::{MIN_INSTALLATIONS, Version};
 use crate::catalogue::field::Field;
@@ -91,7 +91,7 @@ impl<'a> Tally<'a> {
                 day.upgrades(index, earlier).for_each(|pair| {
                     if !earlier_outliers.contains(&pair.before) && !later_outliers.contains(&pair.after) {
                         upgrades += 1;
-                        row.add_upgrade(&pair, self.scored);
+                        row.add_upgrade(&pair, day.earlier[earlier].limit, self.scored);
                     }
                 });
 
@@ -214,11 +214,12 @@ impl VersionTally {
         highest
     }
 
-    fn add_upgrade(&mut self, pair: &Pair, scored: Option<Scored>) {
-        self.upgraded.add(pair);
-        self.differences.add(pair);
+    fn add_upgrade(&mut self, pair: &Pair, limit: WeightLimit, scored: Option<Scored>) {
+        let scaled = pair.scaled(limit);
+        self.upgraded.add(&scaled);
+        self.differences.add(&scaled);
         if scored.is_some_and(|scored| scored.includes(pair.after.installation)) {
-            self.upgraders.add(pair);
+            self.upgraders.add(pair, &scaled);
         }
     }
 }

@@ -34,6 +34,7 @@ pub(in crate::dashboard::query::by_version) struct Upgraders(HashMap<u32, Before
 struct BeforeAndAfter {
     before: Quotient,
     after: Quotient,
+    scaled_events: [f32; 2],
 }
 
 /// One installation's score. Its numbers are small, because those of all labels are kept until the search is over.
@@ -41,7 +42,7 @@ struct BeforeAndAfter {
 pub(in crate::dashboard::query::by_version) struct Score {
     pub(super) installation: u32,
     score: f32,
-    /// Its events before and after the upgrade, scaled to a common denominator.
+    /// Its events before and after the upgrade, with the weight that they have in the table.
     scaled_events: [f32; 2],
 }
 
@@ -67,10 +68,14 @@ impl Scored {
 }
 
 impl Upgraders {
-    pub(in crate::dashboard::query::by_version) fn add(&mut self, pair: &Pair) {
+    pub(in crate::dashboard::query::by_version) fn add(&mut self, pair: &Pair, scaled: &Pair) {
         let sums = self.0.entry(pair.after.installation).or_default();
         sums.before += pair.before.quotient();
         sums.after += pair.after.quotient();
+
+        for (sum, report) in sums.scaled_events.iter_mut().zip([scaled.before, scaled.after]) {
+            *sum += (report.value / report.days) as f32;
+        }
     }
 
     /// Returns the scores of those that have events and a denominator, in ascending order of their installations.
@@ -83,7 +88,7 @@ impl Upgraders {
 
 impl BeforeAndAfter {
     fn score(self, installation: u32) -> Option<Score> {
-        let Self { before, after } = self;
+        let Self { before, after, scaled_events } = self;
         let events = before.events + after.events;
         let denominator = before.denominator + after.denominator;
         if events <= 0.0 || denominator <= 0.0 {
@@ -91,7 +96,6 @@ impl BeforeAndAfter {
         }
 
         let score = after.events / events - after.denominator / denominator;
-        let scaled_events = Quotient::with_common_denominator(before, after).map(|scaled| scaled.events as f32);
         Some(Score { installation, score: score as f32, scaled_events })
     }
 }
