@@ -18,6 +18,7 @@ pub(super) struct Sheet {
 pub(super) enum SheetCell {
     Day(Day),
     Text(String),
+    Flag(bool),
     Number(i64),
     Fraction(serde_json::Number),
     /// A count that is too small to show on a public dashboard.
@@ -60,6 +61,7 @@ impl SheetCell {
         match self {
             Self::Day(day) => day.to_string(),
             Self::Text(text) => csv_text(text),
+            Self::Flag(flag) => flag.to_string(),
             Self::Number(number) => number.to_string(),
             Self::Fraction(number) => number.to_string(),
             Self::Hidden => DisplayCount::BelowMinimum.to_string(),
@@ -71,6 +73,7 @@ impl SheetCell {
         match self {
             Self::Day(day) => day.to_string().into(),
             Self::Text(text) => text.as_str().into(),
+            Self::Flag(flag) => (*flag).into(),
             Self::Number(number) => (*number).into(),
             Self::Fraction(number) => number.clone().into(),
             Self::Hidden => DisplayCount::BelowMinimum.to_string().into(),

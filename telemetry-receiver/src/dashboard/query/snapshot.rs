@@ -192,6 +192,10 @@ impl Snapshot {
         self.transaction.lock().await.days_with_value(field, value).await
     }
 
+    pub(super) async fn first_days(&self, field: &str) -> sqlx::Result<BTreeMap<String, Day>> {
+        self.transaction.lock().await.first_days(field).await
+    }
+
     pub(super) async fn daily_cohorts(&self, last: Day) -> sqlx::Result<Vec<DailyCohort>> {
         self.transaction.lock().await.daily_cohorts(last).await
     }

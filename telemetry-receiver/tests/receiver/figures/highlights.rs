@@ -52,9 +52,8 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
     assert_eq!(receiver.page("/fields/shop.crashes").texts(".method summary"), ["How these figures are calculated"]);
 }
 
-/// The largest increase is often the cause of the later ones, because installations skip versions.
 #[test]
-fn the_overview_shows_the_newest_two_highlights_and_the_largest() {
+fn a_row_shows_its_three_newest_highlights() {
     let lines = shop_lines(1..=48, 1..=16, |number, days_ago| {
         let upgrade = [("2.0.0", 5), ("2.1.0", 4), ("2.2.0", 2), ("2.3.0", 3)][number as usize % 4];
         let (version, crashes) = if days_ago < 8 { upgrade } else { ("1.0.0", 1) };
@@ -64,8 +63,50 @@ fn the_overview_shows_the_newest_two_highlights_and_the_largest() {
 
     assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+100%", "+300%", "+400%"]);
     let expected =
-        ["+200% after upgrading to 2.3.0", "+100% after upgrading to 2.2.0", "+400% after upgrading to 2.0.0"];
+        ["+200% after upgrading to 2.3.0", "+100% after upgrading to 2.2.0", "+300% after upgrading to 2.1.0"];
     assert_eq!(highlights(&receiver), expected);
+}
+
+/// Starts a receiver with three releases, ten days apart, and a `shop` section for each version. Half of the
+/// installations skip 2.1.0.
+fn with_three_releases(sections: &[Value; 4]) -> TestReceiver {
+    let lines = shop_lines(1..=24, 1..=38, |number, days_ago| match days_ago {
+        ..=10 => ("2.2.0", sections[3].clone()),
+        11..=20 if number <= 12 => ("2.1.0", sections[2].clone()),
+        11..=30 => ("2.0.0", sections[1].clone()),
+        _ => ("1.0.0", sections[0].clone()),
+    });
+    with_lines(&fields(), &[], lines)
+}
+
+#[test]
+fn skipped_regression_is_blamed_only_on_its_release() {
+    let receiver = with_three_releases(&[1, 1, 5, 5].map(|crashes| json!({ "crashes": crashes })));
+
+    assert_eq!(highlights(&receiver), ["+400% after upgrading to 2.1.0"]);
+    assert_eq!(receiver.page("/fields/shop.crashes").row("By version", "2.2.0"), "0% | – | 5 | 100% | 24");
+}
+
+#[test]
+fn fixed_highlight_names_its_fix_and_follows_the_others() {
+    let sections =
+        [(1, 1), (1, 2), (4, 2), (1, 2)].map(|(crashes, sales)| json!({ "crashes": crashes, "sales": sales }));
+    let receiver = with_three_releases(&sections);
+
+    let overview = receiver.page("/");
+    let expected = [
+        "+100% Shop › Sales after upgrading to 2.0.0 1 → 2 a day per installation",
+        "+300% Shop › Crashes after upgrading to 2.1.0 1 → 4 a day per installation fixed in 2.2.0",
+    ];
+    assert_eq!(overview.texts(".highlights a"), expected);
+    assert_eq!(overview.texts(".remark .fix"), ["fixed in 2.2.0"]);
+
+    let rows = receiver.page("/fields/shop.crashes").rows("By version");
+    assert_eq!(rows[..2], ["2.2.0 | −75% | – | 1 | 100% | 24", "2.1.0 fixed in 2.2.0 | +300% | 0% | 4 | 100% | 12"]);
+
+    let download = receiver.get("/api/v1/fields/shop.crashes.json?table=by-version").json();
+    assert_eq!([&download[0]["highlighted"], &download[1]["highlighted"]], [false, true]);
+    assert_eq!([&download[0]["fixed_in"], &download[1]["fixed_in"]], [&json!(null), &json!("2.2.0")]);
 }
 
 #[test]

@@ -2,24 +2,19 @@
 
 use std::collections::HashSet;
 
-use super::by_version::{link, of_group, upgrade_text};
+use super::by_version::{fixed_in, link, of_group, upgrade_text};
 use crate::catalogue::field::Field;
 use crate::dashboard::format::{PERCENTILE_DIGITS, Unit};
 use crate::dashboard::page::Highlight;
 use crate::dashboard::page::context::Context;
-use crate::dashboard::query::by_version::{Averages, ByVersion, Group, Tables, Version};
+use crate::dashboard::query::by_version::{Averages, ByVersion, Tables, Version};
 use crate::dashboard::rate_format::RateFormat;
 use crate::values::version::compare_versions;
 
-/// How many of a field's newest highlights the overview shows.
-const NEWEST_HIGHLIGHTS: usize = 2;
-
-/// How many highlights a card leads with.
+/// How many highlights a card leads with, or a row has.
 const MAX_HIGHLIGHTS: usize = 3;
 
-/// Returns a field's newest highlights.
-///
-/// The largest is included even if it is older, because later versions inherit its regression until that is fixed.
+/// Returns the highlights of a field's row.
 pub(in crate::dashboard::page) fn of_field(context: &Context<'_>, field: &Field, tables: &Tables) -> Vec<Highlight> {
     tables.of(field).map(|table| of_table(context, field, table)).unwrap_or_default()
 }
@@ -28,7 +23,8 @@ pub(in crate::dashboard::page) fn of_field(context: &Context<'_>, field: &Field,
 pub(in crate::dashboard::page) fn leading(mut highlights: Vec<Highlight>) -> Vec<Highlight> {
     // Sorted by size alone, three old highlights could displace that of the current version.
     highlights.sort_by(|one, other| {
-        let by_version = compare_versions(&other.version, &one.version);
+        let by_fix = one.fix.is_some().cmp(&other.fix.is_some());
+        let by_version = by_fix.then_with(|| compare_versions(&other.version, &one.version));
         by_version.then(one.is_secondary.cmp(&other.is_secondary)).then(other.factor.total_cmp(&one.factor))
     });
 
@@ -43,29 +39,12 @@ pub(in crate::dashboard::page) fn leading(mut highlights: Vec<Highlight>) -> Vec
 
 /// Like [`of_field`], for the field's own table.
 pub(super) fn of_table(context: &Context<'_>, field: &Field, table: &ByVersion) -> Vec<Highlight> {
-    let mut shown: Vec<_> =
-        table.versions.iter().filter_map(|version| highlight(context, field, table, version)).collect();
-
-    let older = shown.split_off(shown.len().min(NEWEST_HIGHLIGHTS));
-    if let Some(largest) = older.into_iter().max_by(|one, other| one.factor.total_cmp(&other.factor))
-        && shown.iter().all(|newer| newer.factor < largest.factor)
-    {
-        shown.push(largest);
-    }
-    shown
+    leading(table.versions.iter().filter_map(|version| highlight(context, field, table, version)).collect())
 }
 
 /// Returns the highlight of a version or of its group, if either has one.
 fn highlight(context: &Context<'_>, field: &Field, table: &ByVersion, version: &Version) -> Option<Highlight> {
-    // If the others got worse too, naming only the group would make them look unharmed.
-    let hurts_all =
-        |group: &Group| version.is_highlighted && group.others.as_ref().is_some_and(|others| others.is_highlighted);
-    let group = table.group_of(version).filter(|group| !hurts_all(group));
-
-    let row = group.map_or(version, |group| &group.members);
-    if !row.is_highlighted {
-        return None;
-    }
+    let (row, group) = table.highlight(version)?;
     let upgrade = row.upgrade?;
 
     let mut cause = format!("after upgrading to {}", context.value_name(&version.filter));
@@ -80,6 +59,7 @@ fn highlight(context: &Context<'_>, field: &Field, table: &ByVersion, version: &
         factor: upgrade.factor().unwrap_or_default(),
         is_secondary: upgrade.before == 0.0 || is_traffic(context, field, table),
         figures: upgrade.has_figures.then(|| figures(context, field, table, upgrade)),
+        fix: fixed_in(context, row),
         change: upgrade_text(row),
         cause: link(context, field, &cause, group),
     })

@@ -120,7 +120,7 @@ fn columns(
 
         let shares = versions.iter().map(|(version, sums)| VersionShare {
             share: events.share_in(sums),
-            is_highlighted: tables().any(|(label, table)| is_own(label) && table.has_highlight(version)),
+            is_highlighted: tables().any(|(label, table)| is_own(label) && table.highlight(version).is_some()),
         });
         columns.push(LabelColumn { heading: events.link(context, &value.name), shares: shares.collect() });
     }

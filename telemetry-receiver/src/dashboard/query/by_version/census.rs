@@ -4,18 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
+use super::MIN_INSTALLATIONS;
 use super::reports::Rows;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::segment::Members;
+use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::store::sets::{ACTIVE, ONE_DAY, persistent};
 use crate::values::day::Day;
+use crate::values::version::compare_ignoring_commit;
 
 #[derive(Default)]
 pub(super) struct Census {
     pub(super) overflow_days: BTreeSet<Day>,
     /// The selected senders of each version, keyed by its sort key.
-    pub(super) versions: BTreeMap<String, VersionSenders>,
+    versions: BTreeMap<String, VersionSenders>,
     /// The versions that have sent the field so far. Others may not implement it, so showing 0 for them would mislead.
     pub(super) with_field: BTreeSet<String>,
     /// The share of active installations' reports that could be attributed to a version.
@@ -24,11 +27,22 @@ pub(super) struct Census {
     with_predecessor: u64,
 }
 
-#[derive(Default)]
-pub(super) struct VersionSenders {
-    /// The exact version strings that the row groups.
-    pub(super) names: BTreeSet<String>,
+/// A version that gets a row in each of a measure's tables.
+pub(super) struct Listed<'c> {
+    pub(super) sort_key: &'c str,
+    pub(super) name: &'c str,
+    pub(super) filter: RowFilter,
+    pub(super) installations: u64,
     pub(super) reports: u64,
+    /// The first day with sets on which anybody reported the version.
+    pub(super) first_report: Day,
+}
+
+#[derive(Default)]
+struct VersionSenders {
+    /// The exact version strings that the row groups.
+    names: BTreeSet<String>,
+    reports: u64,
     persistent: Bitmap,
     /// The daily maximum of installations without a persistent identifier. A sum would count them repeatedly.
     unidentified: u64,
@@ -69,6 +83,16 @@ impl Census {
         }
     }
 
+    /// Returns the versions that have the field and enough installations, oldest first. `path` is the version field, and
+    /// `first_days` has the first day of each of its values.
+    pub(super) fn listed(&self, path: &str, first_days: &BTreeMap<String, Day>) -> Vec<Listed<'_>> {
+        let versions = self.versions.iter().filter(|(sort_key, _)| self.with_field.contains(*sort_key));
+        let mut listed: Vec<_> =
+            versions.filter_map(|(sort_key, senders)| senders.listed(sort_key, path, first_days)).collect();
+        listed.sort_by(|one, other| compare_ignoring_commit(one.sort_key, other.sort_key));
+        listed
+    }
+
     /// Returns whether at least half of the reports could be attributed to a version.
     pub(super) fn are_most_reports_attributed(&self) -> bool {
         2 * self.attributed.count >= self.attributed.of
@@ -81,7 +105,20 @@ impl Census {
 }
 
 impl VersionSenders {
-    pub(super) fn installations(&self) -> u64 {
-        self.persistent.cardinality() + self.unidentified
+    /// Returns `None` if the version has too few installations.
+    fn listed<'c>(&'c self, sort_key: &'c str, path: &str, first_days: &BTreeMap<String, Day>) -> Option<Listed<'c>> {
+        let installations = self.persistent.cardinality() + self.unidentified;
+        if installations < MIN_INSTALLATIONS {
+            return None;
+        }
+
+        Some(Listed {
+            sort_key,
+            name: if self.names.len() == 1 { self.names.first()? } else { sort_key },
+            filter: RowFilter::versions(path, self.names.iter().map(String::as_str)).pop()?,
+            installations,
+            reports: self.reports,
+            first_report: *self.names.iter().filter_map(|name| first_days.get(name)).min()?,
+        })
     }
 }

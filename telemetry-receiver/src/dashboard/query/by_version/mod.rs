@@ -23,6 +23,8 @@
 //!
 //! 2.0 has an average of (21 + 35) / 14 = 4 a day. After upgrading, the installation went from 1 a day to 3: +200%.
 //!
+//! An upgrade can skip versions and bring their effects along, so [`turning_points`] chooses which pairs a version uses.
+//!
 //! # Without upgrading
 //!
 //! An outage on day 15 would give the same +200%. So a *control group* is paired over the same two days: the
@@ -60,6 +62,8 @@ mod pairs;
 mod reports;
 mod sample;
 mod tally;
+mod turning_points;
+mod upgrades;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -141,6 +145,8 @@ pub(crate) struct Version {
     pub(crate) control: Option<Averages>,
     /// Whether `upgrade` is an increase that gets a highlight.
     pub(crate) is_highlighted: bool,
+    /// The version that fixed the highlight.
+    pub(crate) fix: Option<Fix>,
     /// The average per installation and day, excluding outliers.
     pub(crate) average: f64,
     /// The rate of all reports, or `None` if their denominator is 0. For a field that isn't a rate, it equals `average`.
@@ -152,6 +158,14 @@ pub(crate) struct Version {
     pub(crate) total: f64,
     pub(crate) installations: u64,
     /// Identifies the row in other tables. Unlike `name`, it doesn't depend on the filter.
+    sort_key: String,
+    first_report: Day,
+}
+
+/// The row of a version that fixed another's highlight.
+#[derive(Clone)]
+pub(crate) struct Fix {
+    pub(crate) filter: RowFilter,
     sort_key: String,
 }
 
@@ -188,9 +202,18 @@ impl ByVersion {
         self.groups.get(&version.sort_key)
     }
 
-    /// Returns whether a version or its group is highlighted. The version may be from another table.
-    pub(crate) fn has_highlight(&self, version: &Version) -> bool {
-        self.row_like(version).is_some_and(|row| row.is_highlighted) || self.group_of(version).is_some()
+    /// Returns the highlighted row that stands for a version on the overview: its own, or that of its group, with the
+    /// group. The version may be from another table.
+    pub(crate) fn highlight(&self, version: &Version) -> Option<(&Version, Option<&Group>)> {
+        let own = self.row_like(version).filter(|row| row.is_highlighted);
+
+        // If the others got worse too, naming only the group would make them look unharmed.
+        let hurts_all =
+            |group: &Group| own.is_some() && group.others.as_ref().is_some_and(|others| others.is_highlighted);
+        match self.group_of(version) {
+            Some(group) if !hurts_all(group) => Some((&group.members, Some(group))),
+            _ => Some((own?, None)),
+        }
     }
 
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
@@ -213,6 +236,8 @@ impl ByVersion {
         }
         let Some(sample) = Sample::choose(query, measure) else { return Ok(Default::default()) };
 
+        let first_days = query.snapshot.first_days(version_path(query)).await?;
+
         let mut tables = Vec::new();
         let mut scores = Vec::new();
         let mut attribution = Attribution::Unchanged;
@@ -223,6 +248,7 @@ impl ByVersion {
                 (census, tallies) = add_up(query, side, measure, counters, &sample, attribution).await?;
             }
 
+            let listed = census.listed(version_path(query), &first_days);
             for (counter, tally) in counters.iter().zip(tallies) {
                 tables.push(Self {
                     since: sample.since,
@@ -230,7 +256,7 @@ impl ByVersion {
                     attribution,
                     is_per_day: census.are_days_known(),
                     denominator: measure.denominator(counter).cloned(),
-                    versions: tally.versions(&census, version_path(query)),
+                    versions: tally.versions(&listed),
                     overflow_days: census.overflow_days.clone(),
                     groups: BTreeMap::new(),
                 });

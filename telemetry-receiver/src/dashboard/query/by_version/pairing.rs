@@ -96,6 +96,11 @@ impl PairedDays<'_> {
         self.earlier.ordinary(self.pairing.earlier_row(row)?)
     }
 
+    /// Returns the index of the version that a row's installation had on the earlier day.
+    pub(super) fn earlier_version(self, row: u32) -> Option<usize> {
+        Some(self.earlier.rows.version(self.pairing.earlier_row(row)?))
+    }
+
     /// Returns both reports of a row's installation, unless either is an isolated outlier.
     #[inline(always)]
     pub(super) fn pair(self, row: u32) -> Option<Pair> {

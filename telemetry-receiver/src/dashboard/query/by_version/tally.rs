@@ -3,20 +3,21 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use super::census::{Census, VersionSenders};
+use super::census::Listed;
 use super::control::ControlGroup;
 use super::groups::scores::{Scored, ScoresByVersion, Upgraders};
-use super::highlight::{Differences, Moves, is_highlighted};
+use super::highlight::Moves;
 use super::outliers::{Highest, Outliers};
 use super::pairing::{PairedDays, RowsByVersion};
-use super::pairs::{Pair, PairSums, Report, Sums, WeightLimit};
+use super::pairs::{Pair, PairSums, Report, Sums};
 use super::reports::Reports;
-use super::{MIN_INSTALLATIONS, Version};
+use super::turning_points::{self, Effect, Evidence, Rises};
+use super::upgrades::{Upgrades, UpgradesByOrigin};
+use super::{Fix, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::measure::Measure;
-use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::values::day::WEEK;
 use crate::values::version::compare_versions;
 
@@ -24,8 +25,7 @@ use crate::values::version::compare_versions;
 pub(super) struct Tally<'a> {
     field: &'a Field,
     is_rate: bool,
-    /// Whether the counter is a label with the display name of another. Its rise from 0 is then only a rename.
-    is_renamed: bool,
+    highlighted_rises: Rises,
     /// The installations whose upgrades are scored, or `None` if the table gets no groups.
     scored: Option<Scored>,
     /// The rows, keyed by their version's sort key.
@@ -48,10 +48,8 @@ struct VersionTally {
     all: Sums,
     /// All reports except those of outliers.
     ordinary: Sums,
-    /// The pairs of the installations that upgraded to this version.
-    upgraded: PairSums,
-    /// The per-pair differences of `upgraded`, for the significance test.
-    differences: Differences,
+    /// The pairs of the installations that upgraded to this version, by the sort key of the version that they left.
+    upgraded: BTreeMap<String, Upgrades>,
     /// The same pairs for each installation, for the search for a group.
     upgraders: Upgraders,
     /// The control group's pairs.
@@ -64,11 +62,19 @@ impl<'a> Tally<'a> {
         let has_groups = !query.url.is_filtered() && field.can_be_highlighted();
         let scored = has_groups.then(|| Scored::in_fleet_of(query.timeline.installations(query.timeline.last)));
 
+        let highlighted_rises = if !field.can_be_highlighted() {
+            Rises::None
+        } else if query.catalogue.shares_display_name(field) {
+            Rises::ExceptFromZero
+        } else {
+            Rises::All
+        };
+
         Self {
             field,
             scored,
             is_rate: measure.denominator(field).is_some(),
-            is_renamed: query.catalogue.shares_display_name(field),
+            highlighted_rises,
             rows: BTreeMap::new(),
             moves: Moves::default(),
         }
@@ -87,14 +93,12 @@ impl<'a> Tally<'a> {
             let later_outliers = if day.are_victims(&highest, index) { Outliers::default() } else { highest };
 
             for (earlier, control) in controls.iter().enumerate() {
-                let mut upgrades = 0;
-                day.upgrades(index, earlier).for_each(|pair| {
-                    if !earlier_outliers.contains(&pair.before) && !later_outliers.contains(&pair.after) {
-                        upgrades += 1;
-                        row.add_upgrade(&pair, day.earlier[earlier].limit, self.scored);
-                    }
-                });
+                let is_ordinary = |(_, pair): &(usize, Pair)| {
+                    !earlier_outliers.contains(&pair.before) && !later_outliers.contains(&pair.after)
+                };
+                let upgrades = day.upgrades(index, earlier).filter(is_ordinary);
 
+                let upgrades = row.add_upgrades(upgrades, day.earlier[earlier], self.scored);
                 if upgrades > 0 {
                     control.add_others(index, upgrades, &mut row.stayed, &mut row.moves);
                 }
@@ -108,11 +112,17 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Returns the finished rows, newest version first. `path` is the version field.
-    pub(super) fn versions(&self, census: &Census, path: &str) -> Vec<Version> {
-        let versions = census.versions.iter().filter(|(sort_key, _)| census.with_field.contains(*sort_key));
-        let mut versions: Vec<_> =
-            versions.filter_map(|(sort_key, senders)| self.finish(sort_key, senders, path)).collect();
+    /// Returns the finished rows of the `listed` versions, newest first.
+    pub(super) fn versions(&self, listed: &[Listed<'_>]) -> Vec<Version> {
+        let rows: Vec<_> =
+            listed.iter().filter_map(|version| Some((version, self.rows.get(version.sort_key)?))).collect();
+        let evidence: Vec<_> = rows.iter().map(|(version, row)| self.evidence(version, row)).collect();
+
+        let mut versions = Vec::new();
+        for ((version, row), effect) in rows.iter().zip(turning_points::effects(&evidence)) {
+            let fix = effect.fixed_in.map(|index| rows[index].0);
+            versions.extend(self.finish(version, row, &effect, fix));
+        }
         versions.sort_by(|one, other| compare_versions(&other.name, &one.name));
         versions
     }
@@ -121,36 +131,43 @@ impl<'a> Tally<'a> {
         self.rows.into_iter().map(|(sort_key, row)| (sort_key, row.upgraders.scores())).collect()
     }
 
-    /// Returns `None` if the version has too few installations.
-    fn finish(&self, sort_key: &str, senders: &VersionSenders, path: &str) -> Option<Version> {
-        let row = self.rows.get(sort_key)?;
-        let installations = senders.installations();
-        if installations < MIN_INSTALLATIONS {
-            return None;
-        }
-
-        let upgrade = row.upgraded.averages();
-        let control = upgrade.and(row.stayed.averages());
-        let stands_out = upgrade.is_some_and(|upgrade| is_highlighted(upgrade, control, &row.differences));
+    fn evidence<'r>(&self, version: &Listed<'r>, row: &'r VersionTally) -> Evidence<'r> {
+        let control = row.stayed.averages();
         let moves = if control.is_some() { row.moves } else { self.moves };
         let only_grows = !self.field.is_counter() && moves.only_grows();
 
-        let is_rename = self.is_renamed && upgrade.is_some_and(|upgrade| upgrade.before == 0.0);
-
-        let name = if senders.names.len() == 1 { senders.names.first()?.as_str() } else { sort_key };
-        Some(Version {
-            filter: RowFilter::versions(path, senders.names.iter().map(String::as_str)).pop()?,
-            name: name.to_owned(),
-            upgrade,
+        Evidence {
+            sort_key: version.sort_key,
+            first_report: version.first_report,
+            upgrades: UpgradesByOrigin::new(&row.upgraded),
             control,
-            is_highlighted: stands_out && !is_rename && !only_grows && self.field.can_be_highlighted(),
+            highlighted_rises: if only_grows { Rises::None } else { self.highlighted_rises },
+        }
+    }
+
+    /// Returns `None` if the version has only outliers.
+    fn finish(
+        &self,
+        version: &Listed<'_>,
+        row: &VersionTally,
+        effect: &Effect,
+        fix: Option<&Listed<'_>>,
+    ) -> Option<Version> {
+        Some(Version {
+            filter: version.filter.clone(),
+            name: version.name.to_owned(),
+            upgrade: effect.upgrade,
+            control: effect.upgrade.and(row.stayed.averages()),
+            is_highlighted: effect.is_highlighted,
+            fix: fix.map(|fix| Fix { filter: fix.filter.clone(), sort_key: fix.sort_key.to_owned() }),
             average: row.ordinary.per_day()?,
             rate: if self.is_rate { row.all.total.rate() } else { row.ordinary.total.rate() },
             rate_without_outliers: row.ordinary.total.rate(),
-            days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
+            days_with_any: Share { count: row.all.reports_with_any, of: version.reports },
             total: row.all.total.events,
-            installations,
-            sort_key: sort_key.to_owned(),
+            installations: version.installations,
+            sort_key: version.sort_key.to_owned(),
+            first_report: version.first_report,
         })
     }
 }
@@ -162,18 +179,18 @@ impl TalliedDay<'_> {
     }
 
     /// Iterates over the upgrades to a version since one of the earlier days, except for the installations that have a
-    /// report on a preferred day.
-    fn upgrades(&self, version: usize, earlier: usize) -> impl Iterator<Item = Pair> {
+    /// report on a preferred day. Each has the index of the version that was left.
+    fn upgrades(&self, version: usize, earlier: usize) -> impl Iterator<Item = (usize, Pair)> {
         let days = self.earlier[earlier];
         let preferred = &self.earlier[..earlier];
 
         let rows = days.pairing.upgraded[version].iter().copied();
         let rows = rows.filter(|row| preferred.iter().all(|days| days.earlier_report(*row).is_none()));
-        rows.filter_map(move |row| days.pair(row))
+        rows.filter_map(move |row| days.earlier_version(row).zip(days.pair(row)))
     }
 
     fn all_upgrades(&self, version: usize) -> impl Iterator<Item = Pair> {
-        (0..self.earlier.len()).flat_map(move |earlier| self.upgrades(version, earlier))
+        (0..self.earlier.len()).flat_map(move |earlier| self.upgrades(version, earlier)).map(|(_, pair)| pair)
     }
 
     fn are_victims(&self, outliers: &Outliers, version: usize) -> bool {
@@ -214,12 +231,28 @@ impl VersionTally {
         highest
     }
 
-    fn add_upgrade(&mut self, pair: &Pair, limit: WeightLimit, scored: Option<Scored>) {
-        let scaled = pair.scaled(limit);
-        self.upgraded.add(&scaled);
-        self.differences.add(&scaled);
-        if scored.is_some_and(|scored| scored.includes(pair.after.installation)) {
-            self.upgraders.add(pair, &scaled);
+    /// Adds pairs of these two days, each with the index of its earlier version, and returns their number.
+    fn add_upgrades(
+        &mut self,
+        pairs: impl Iterator<Item = (usize, Pair)>,
+        days: PairedDays<'_>,
+        scored: Option<Scored>,
+    ) -> u64 {
+        let mut count = 0;
+        let mut by_origin = BTreeMap::<_, Upgrades>::new();
+        for (origin, pair) in pairs {
+            let scaled = pair.scaled(days.limit);
+            count += 1;
+            by_origin.entry(origin).or_default().add(&scaled);
+            if scored.is_some_and(|scored| scored.includes(pair.after.installation)) {
+                self.upgraders.add(&pair, &scaled);
+            }
         }
+
+        for (origin, upgrades) in by_origin {
+            let sort_key = days.earlier.rows.versions[origin].sort_key.clone();
+            self.upgraded.entry(sort_key).or_default().merge(&upgrades);
+        }
+        count
     }
 }

@@ -127,6 +127,14 @@ impl Transaction {
         Ok(self.fetch_column(query, [to_column(field), value.into()]).await?.into_iter().collect())
     }
 
+    /// Loads the first day on which each of a field's values has a set.
+    pub(crate) async fn first_days(&mut self, field: &str) -> sqlx::Result<BTreeMap<String, Day>> {
+        let query = "SELECT value, MIN(sets.day) FROM telemetry_day AS days CROSS JOIN telemetry_set AS sets
+            WHERE sets.day = days.day AND sets.field = $1 GROUP BY value";
+        let rows: Vec<(String, Day)> = self.fetch(query, [to_column(field)]).await?;
+        Ok(rows.into_iter().collect())
+    }
+
     /// Loads the days that have any set, including expired days.
     pub(crate) async fn days_with_sets(&mut self) -> sqlx::Result<Vec<Day>> {
         self.fetch_column("SELECT DISTINCT day FROM telemetry_set", []).await

@@ -25,7 +25,6 @@ use crate::dashboard::query::counters::day::paths;
 use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::segment::groups;
-use crate::dashboard::query::totals::versions::version_path;
 use crate::filter::Selection;
 use crate::values::day::{Day, WEEK};
 
@@ -94,15 +93,14 @@ async fn candidates<'t>(
     scores: Vec<ScoresByVersion>,
 ) -> sqlx::Result<Vec<(Place<'t>, Selection)>> {
     // All tables of a measure have the same versions, so each version's earlier values are loaded once.
-    let mut by_version = BTreeMap::<_, Vec<_>>::new();
+    let mut by_day = BTreeMap::<_, Vec<_>>::new();
     for (table, mut scores) in scores.into_iter().enumerate() {
         for version in &tables[table].versions {
             let scores = scores.remove(&version.sort_key).unwrap_or_default();
             if version.upgrade.is_some()
                 && let Some(search) = Search::new(scores)
             {
-                let names: Vec<_> = version.filter.exact_values().map(str::to_owned).collect();
-                by_version.entry(names).or_default().push((Place { table, version }, search));
+                by_day.entry(version.first_report).or_default().push((Place { table, version }, search));
             }
         }
     }
@@ -111,8 +109,8 @@ async fn candidates<'t>(
     fields.retain(|field| field.path != measure.counter.path);
 
     let mut candidates = Vec::new();
-    for (names, mut searches) in by_version {
-        let Some(day) = day_before_release(query, &names).await? else { continue };
+    for (first_report, mut searches) in by_day {
+        let Some(day) = day_before_release(query, first_report) else { continue };
         let scored: Bitmap = searches.iter().flat_map(|(_, search)| search.installations()).collect();
 
         for fields in fields.chunks(query.numbers_per_query()) {
@@ -133,19 +131,12 @@ async fn candidates<'t>(
     Ok(candidates)
 }
 
-/// Returns the day before the first report of any of these versions. Values carry forward, so it has everyone's last
-/// report of that week. For a version that is older than the stored sets, it is the end of their first week.
-async fn day_before_release(query: &Query<'_>, names: &[String]) -> sqlx::Result<Option<KnownDay>> {
-    let mut first_report = query.timeline.last;
-    for name in names {
-        let days = query.snapshot.days_with_value(version_path(query), name).await?;
-        first_report = days.into_iter().fold(first_report, Day::min);
-    }
-
+/// Returns the day before a version's first report. Values carry forward, so it has everyone's last report of that week.
+/// For a version that is older than the stored sets, it is the end of their first week.
+fn day_before_release(query: &Query<'_>, first_report: Day) -> Option<KnownDay> {
     let known = query.days.among(Day::EPOCH..=query.timeline.last);
-    let Some(oldest) = known.first() else { return Ok(None) };
-    let wanted = (first_report - 1).max(oldest.day() + WEEK - 1);
-    Ok(known.into_iter().find(|day| day.day() >= wanted))
+    let wanted = (first_report - 1).max(known.first()?.day() + WEEK - 1);
+    known.into_iter().find(|day| day.day() >= wanted)
 }
 
 /// Computes the tables of these `places` for one side of the query's filter, keyed by their index.

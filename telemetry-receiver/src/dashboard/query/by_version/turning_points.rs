@@ -1,0 +1,245 @@
+//! Compares each version with the state that it inherited, and finds the version that fixed a highlight.
+//!
+//! Operators skip releases. Those who go from 1.0 straight to 2.1 bring along what 2.0 did, so 2.1 would be blamed for it.
+//! A version whose figure clearly rose or fell is therefore a *turning point*, and later versions use only the upgrades
+//! from the newest turning point or later:
+//!
+//! | version | crashes a day | uses the upgrades from | after upgrading | is a turning point |
+//! |---|---|---|---|---|
+//! | 2.0 | 4, up from 1 | all versions | +300%, fixed in 2.2 | yes |
+//! | 2.1 | 4 | 2.0 | 0% | no |
+//! | 2.2 | 1 | 2.0 and 2.1 | −75% | yes |
+//!
+//! If those upgrades are too few for a figure, the turning point before is tried, and at last all upgrades.
+
+use super::Averages;
+use super::highlight::{is_clear_change, is_highlighted, is_unchanged_or_lower, is_undone};
+use super::upgrades::UpgradesByOrigin;
+use crate::values::day::Day;
+use crate::values::version::is_prerelease;
+
+/// What is known about the upgrades to one version.
+pub(super) struct Evidence<'a> {
+    pub(super) sort_key: &'a str,
+    pub(super) first_report: Day,
+    pub(super) upgrades: UpgradesByOrigin<'a>,
+    pub(super) control: Option<Averages>,
+    pub(super) highlighted_rises: Rises,
+}
+
+/// The rises that a field's highlights can have.
+#[derive(Clone, Copy)]
+pub(super) enum Rises {
+    All,
+    /// A label that was renamed rises from 0 without any change in usage.
+    ExceptFromZero,
+    None,
+}
+
+/// What a version did to a field.
+pub(super) struct Effect {
+    pub(super) upgrade: Option<Averages>,
+    pub(super) is_highlighted: bool,
+    /// The index of the version that fixed the highlight.
+    pub(super) fixed_in: Option<usize>,
+}
+
+/// A highlight that no version has fixed so far.
+struct OpenHighlight<'a> {
+    index: usize,
+    /// The oldest version that it was compared with, or `None` for all.
+    since: Option<&'a str>,
+    rise: f64,
+    /// The product of the later turning points' factors.
+    later: f64,
+}
+
+/// Returns the effect of each of these versions, which must be ordered from the oldest to the newest.
+pub(super) fn effects(versions: &[Evidence<'_>]) -> Vec<Effect> {
+    let mut effects = Vec::<Effect>::new();
+    let mut turning_points = Vec::new();
+    let mut open = Vec::<OpenHighlight<'_>>::new();
+
+    for (index, version) in versions.iter().enumerate() {
+        let since = version.oldest_comparable(&turning_points);
+        let upgrades = version.upgrades.between(since, None);
+        let upgrade = upgrades.sums.averages();
+
+        let is_highlighted = upgrade.is_some_and(|upgrade| {
+            version.highlighted_rises.include(upgrade)
+                && is_highlighted(upgrade, version.control, &upgrades.differences)
+        });
+        effects.push(Effect { upgrade, is_highlighted, fixed_in: None });
+
+        let factor = upgrade.and_then(Averages::factor).unwrap_or(1.0);
+        if is_highlighted || is_clear_change(factor, version.control, &upgrades.differences) {
+            turning_points.push(version);
+            for highlight in &mut open {
+                // A fall to 0 undoes even a rise from 0, whose factor is infinite.
+                highlight.later = if factor == 0.0 { 0.0 } else { highlight.later * factor };
+            }
+        }
+
+        for fixed in open.extract_if(.., |highlight| highlight.is_fixed_by(version, versions)) {
+            effects[fixed.index].fixed_in = Some(index);
+        }
+        if is_highlighted {
+            open.push(OpenHighlight { index, since, rise: factor, later: 1.0 });
+        }
+    }
+    effects
+}
+
+impl<'a> Evidence<'a> {
+    /// Returns the newest of the earlier `turning_points` since which enough installations have upgraded to this version.
+    fn oldest_comparable(&self, turning_points: &[&Self]) -> Option<&'a str> {
+        // Few run a prerelease, and a hotfix on an old branch can be younger than this version. It inherited neither.
+        let is_inherited = |point: &&&Self| !is_prerelease(point.sort_key) && point.first_report <= self.first_report;
+
+        let mut inherited = turning_points.iter().rev().filter(is_inherited).map(|point| point.sort_key);
+        inherited.find(|since| self.upgrades.between(Some(since), None).sums.averages().is_some())
+    }
+}
+
+impl Rises {
+    fn include(self, upgrade: Averages) -> bool {
+        match self {
+            Self::All => true,
+            Self::ExceptFromZero => upgrade.before != 0.0,
+            Self::None => false,
+        }
+    }
+}
+
+impl OpenHighlight<'_> {
+    fn is_fixed_by(&self, version: &Evidence<'_>, all: &[Evidence<'_>]) -> bool {
+        // If a release is withdrawn, everyone rolls back and no upgrade shows the fix. But those who skipped it are
+        // unharmed. They must come from the state that it inherited, or an earlier fix would pass for this one.
+        let skipped = version.upgrades.between(self.since, Some(all[self.index].sort_key));
+        is_undone(self.rise, self.later) || skipped.sums.averages().is_some_and(is_unchanged_or_lower)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::dashboard::query::by_version::pairs::{Pair, Report};
+    use crate::dashboard::query::by_version::upgrades::Upgrades;
+
+    /// A version, the day of its first report, and its upgrades: the earlier version, the number of installations, and
+    /// their values before and after.
+    type Release = (&'static str, i64, &'static [(&'static str, u32, f64, f64)]);
+
+    /// Describes each version's effect, such as `×4 highlighted, fixed in 2.1`.
+    fn describe(releases: &[Release]) -> Vec<String> {
+        let upgrades_from = |&(origin, installations, before, after): &(&str, u32, f64, f64)| {
+            let mut upgrades = Upgrades::default();
+            for installation in 0..installations {
+                let report = |value| Report { installation, value, bucket: 1, days: 1.0, denominator: None };
+                upgrades.add(&Pair { before: report(before), after: report(after) });
+            }
+            (origin.to_owned(), upgrades)
+        };
+        let upgrades: Vec<BTreeMap<_, _>> =
+            releases.iter().map(|(.., origins)| origins.iter().map(upgrades_from).collect()).collect();
+
+        let evidence = releases.iter().zip(&upgrades).map(|((sort_key, day, _), upgrades)| Evidence {
+            sort_key,
+            first_report: Day(*day),
+            upgrades: UpgradesByOrigin::new(upgrades),
+            control: None,
+            highlighted_rises: Rises::All,
+        });
+
+        let describe = |effect: Effect| {
+            let factor =
+                effect.upgrade.and_then(Averages::factor).map_or("–".to_owned(), |factor| format!("×{factor}"));
+            let highlight = if effect.is_highlighted { " highlighted" } else { "" };
+            let fix = effect.fixed_in.map(|index| format!(", fixed in {}", releases[index].0));
+            format!("{factor}{highlight}{}", fix.unwrap_or_default())
+        };
+        effects(&evidence.collect::<Vec<_>>()).into_iter().map(describe).collect()
+    }
+
+    const BAD: Release = ("2.0", 1, &[("1.0", 50, 1.0, 4.0)]);
+
+    #[test]
+    fn skipped_regression_is_not_blamed_on_the_next_version() {
+        let next: Release = ("2.1", 2, &[("1.0", 500, 1.0, 4.0), ("2.0", 50, 4.0, 4.0)]);
+
+        assert_eq!(describe(&[BAD, next]), ["×4 highlighted", "×1"]);
+    }
+
+    #[test]
+    fn rise_too_small_for_a_highlight_is_a_turning_point() {
+        let slightly_worse: Release = ("2.0", 1, &[("1.0", 50, 8.0, 11.0)]);
+        let next: Release = ("2.1", 2, &[("1.0", 500, 8.0, 13.75), ("2.0", 50, 11.0, 13.75)]);
+
+        assert_eq!(describe(&[slightly_worse, next]), ["×1.375", "×1.25"]);
+    }
+
+    #[test]
+    fn too_few_upgrades_since_a_turning_point_fall_back_to_the_one_before() {
+        let worse: Release = ("2.1", 2, &[("2.0", 50, 4.0, 8.0)]);
+        let next: Release = ("2.2", 3, &[("1.0", 500, 1.0, 8.0), ("2.0", 45, 4.0, 8.0), ("2.1", 5, 4.0, 8.0)]);
+        let last: Release = ("2.3", 4, &[("1.0", 50, 1.0, 8.0)]);
+
+        assert_eq!(describe(&[BAD, worse, next, last])[2..], ["×2 highlighted", "×8 highlighted"]);
+    }
+
+    #[test]
+    fn prerelease_does_not_take_the_blame_from_its_release() {
+        for name in ["2.0-rc.1", "2.0-dev"] {
+            let prerelease: Release = (name, 1, &[("1.0", 50, 1.0, 4.0)]);
+            let release: Release = ("2.0", 2, &[("1.0", 150, 1.0, 4.0), ("2.0-rc.1", 50, 5.0, 4.0)]);
+
+            assert_eq!(describe(&[prerelease, release])[1], "×2 highlighted");
+        }
+    }
+
+    #[test]
+    fn younger_hotfix_on_an_old_branch_is_not_inherited() {
+        let hotfix: Release = ("1.0.1", 9, &[("1.0", 50, 4.0, 1.0)]);
+        let release: Release = ("2.0", 2, &[("1.0", 200, 4.75, 4.0), ("1.0.1", 50, 1.0, 4.0)]);
+
+        assert_eq!(describe(&[hotfix, release]), ["×0.25", "×1"]);
+    }
+
+    #[test]
+    fn fix_can_take_several_versions() {
+        let half: Release = ("2.1", 2, &[("2.0", 50, 4.0, 2.0)]);
+        let rest: Release = ("2.2", 3, &[("2.1", 50, 2.0, 1.0)]);
+
+        assert_eq!(describe(&[BAD, half])[0], "×4 highlighted");
+        assert_eq!(describe(&[BAD, half, rest])[0], "×4 highlighted, fixed in 2.2");
+    }
+
+    #[test]
+    fn fall_to_0_fixes_every_earlier_rise() {
+        let from_0: Release = ("2.1", 2, &[("2.0", 50, 0.0, 9.0)]);
+        let to_0: Release = ("2.2", 3, &[("2.1", 50, 9.0, 0.0)]);
+
+        assert_eq!(
+            describe(&[BAD, from_0, to_0]),
+            ["×4 highlighted, fixed in 2.2", "×inf highlighted, fixed in 2.2", "×0"]
+        );
+    }
+
+    #[test]
+    fn withdrawn_release_is_fixed_if_those_who_skipped_it_are_unharmed() {
+        let next: Release = ("2.1", 2, &[("1.0", 50, 1.0, 1.0)]);
+
+        assert_eq!(describe(&[BAD, next]), ["×4 highlighted, fixed in 2.1", "×1"]);
+    }
+
+    #[test]
+    fn earlier_fix_does_not_pass_for_that_of_a_later_regression() {
+        let fix: Release = ("2.1", 2, &[("2.0", 50, 4.0, 1.0)]);
+        let bad_again: Release = ("2.2", 3, &[("2.1", 50, 1.0, 2.0)]);
+        let next: Release = ("2.3", 4, &[("2.0", 500, 4.0, 2.0), ("2.1", 50, 1.0, 2.0), ("2.2", 50, 2.0, 2.0)]);
+
+        assert_eq!(describe(&[BAD, fix, bad_again, next])[2..], ["×2 highlighted", "×1"]);
+    }
+}
