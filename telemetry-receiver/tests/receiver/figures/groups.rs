@@ -168,3 +168,47 @@ fn those_without_the_field_of_a_group_are_among_its_others() {
 
     assert_eq!(receiver.page("/").attributes(".highlights a", "href"), ["fields/shop.failures?#by-version"]);
 }
+
+#[test]
+fn group_goes_to_the_version_that_began_the_rise_and_names_its_fix() {
+    // Too few install 2.0.0 for a candidate of its own. All others get its bug with 2.1.0.
+    let lines = shop_lines(1..=60, 1..=38, |number, days_ago| {
+        let version = match days_ago {
+            ..=10 => "2.2.0",
+            11..=20 => "2.1.0",
+            21..=30 if number <= 20 => "2.0.0",
+            _ => "1.0.0",
+        };
+        let (arch, hundreds) = if number % 2 == 0 { ("arm", 1) } else { ("x64", 10) };
+        let factor = if arch == "arm" && ["2.0.0", "2.1.0"].contains(&version) { 5 } else { 1 };
+        (version, json!({ "arch": arch, "orders": 100 * hundreds, "failures": hundreds * factor }))
+    });
+    let receiver = with_lines(&fields(), &[], lines);
+
+    assert_eq!(
+        leading_highlights(&receiver),
+        ["+400% Shop › Failures after upgrading to 2.0.0 on Shop › Arch: arm 1.0% → 5.0% of orders fixed in 2.2.0"]
+    );
+    assert_contains(&receiver.page(PAGE).rows("By version")[3], "after upgrading; this group: fixed in 2.2.0 | +400%");
+
+    let origin = &receiver.get("/api/v1/fields/shop.failures.json?table=by-version").json()[2];
+    assert_eq!(origin["fixed_in"], "2.2.0");
+    assert_eq!(origin["highlighted"], true);
+    assert_eq!(origin["group_installations"], 10);
+}
+
+#[test]
+fn group_needs_a_figure_for_the_others() {
+    // The 12 shops on x64 report weekly, which is enough for a score but not for a figure.
+    let mut lines = shop_lines(1..=28, 1..=22, |_, days_ago| {
+        let (version, failures) = if days_ago <= 8 { ("2.0.0", 9) } else { ("1.0.0", 1) };
+        (version, json!({ "arch": "arm", "orders": 100, "failures": failures }))
+    });
+    lines.extend(shop_lines(29..=40, [1, 8, 15, 22], |_, days_ago| {
+        let (version, failures) = if days_ago <= 8 { ("2.0.0", 2) } else { ("1.0.0", 1) };
+        (version, json!({ "arch": "x64", "orders": 100, "failures": failures }))
+    }));
+
+    let newest = newest_version(&with_lines(&fields(), &[], lines), "");
+    assert_eq!(newest["group"], json!(null));
+}

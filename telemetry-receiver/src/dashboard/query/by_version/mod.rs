@@ -208,8 +208,7 @@ impl ByVersion {
         let own = self.row_like(version).filter(|row| row.is_highlighted);
 
         // If the others got worse too, naming only the group would make them look unharmed.
-        let hurts_all =
-            |group: &Group| own.is_some() && group.others.as_ref().is_some_and(|others| others.is_highlighted);
+        let hurts_all = |group: &Group| own.is_some() && group.others.is_highlighted;
         match self.group_of(version) {
             Some(group) if !hurts_all(group) => Some((&group.members, Some(group))),
             _ => Some((own?, None)),

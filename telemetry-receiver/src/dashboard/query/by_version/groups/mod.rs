@@ -7,7 +7,8 @@
 //! 2. The [candidate] is the group whose mean score leads by the most standard errors. It goes by the values from before
 //!    the version's first report, so that an effect of the version, such as a full queue, can't pass for its cause.
 //! 3. The table, filtered by the candidate, must [confirm](is_confirmed) it. So the group's figures are those of the page
-//!    that it links to.
+//!    that it links to. The scores include those who skipped releases, so that table also decides which version is the
+//!    rise's [origin], and gets the group.
 
 mod candidate;
 pub(super) mod scores;
@@ -27,6 +28,7 @@ use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::segment::groups;
 use crate::filter::Selection;
 use crate::values::day::{Day, WEEK};
+use crate::values::version::compare_ignoring_commit;
 
 /// The installations that a version hurt more than its other upgraders.
 pub(crate) struct Group {
@@ -34,8 +36,8 @@ pub(crate) struct Group {
     pub(crate) filter: Selection,
     /// The version's row in the table with that filter.
     pub(crate) members: Version,
-    /// Its row in the table of all other installations, if that has one.
-    pub(crate) others: Option<Version>,
+    /// Its row in the table of all other installations.
+    pub(crate) others: Version,
 }
 
 /// A version's row in one of several tables.
@@ -59,30 +61,19 @@ pub(super) async fn find(
         by_filter.entry(filter.to_string()).or_insert((filter, Vec::new())).1.push(place);
     }
 
+    let mut confirmed = Vec::new();
+    for (filter, places) in by_filter.into_values() {
+        confirmed.extend(confirm(query, measure, counters, &filter, places).await?);
+    }
+
+    // Several versions can propose a group for the same origin. The oldest was closest to it, so its proposal stays.
+    confirmed.sort_by(|(one, _), (other, _)| compare_ignoring_commit(&one.version.sort_key, &other.version.sort_key));
+
     let mut groups: Vec<_> = tables.iter().map(|_| BTreeMap::new()).collect();
-    for (filter, mut places) in by_filter.into_values() {
-        let filtered = query.with_filter(filter.clone()).await?;
-
-        let inside = filtered_tables(&filtered, Side::Selected, measure, counters, &places).await?;
-        places.retain(|place| place.row_in(&inside).is_some_and(|row| row.is_highlighted));
-        let outside = filtered_tables(&filtered, Side::Others, measure, counters, &places).await?;
-
-        for place in places {
-            let others = place.row_in(&outside);
-            if let Some(members) = place.row_in(&inside).filter(|members| is_confirmed(members, others)) {
-                let group = Group { filter: filter.clone(), members: members.clone(), others: others.cloned() };
-                groups[place.table].insert(members.sort_key.clone(), group);
-            }
-        }
+    for (place, group) in confirmed {
+        groups[place.table].entry(group.members.sort_key.clone()).or_insert(group);
     }
     Ok(groups)
-}
-
-impl Place<'_> {
-    /// Returns the version's row in the [filtered tables](filtered_tables), unless that has too few installations.
-    fn row_in(self, tables: &BTreeMap<usize, ByVersion>) -> Option<&Version> {
-        tables.get(&self.table)?.row_like(self.version)
-    }
 }
 
 /// Proposes a group for each row that has one.
@@ -139,6 +130,36 @@ fn day_before_release(query: &Query<'_>, first_report: Day) -> Option<KnownDay> 
     known.into_iter().find(|day| day.day() >= wanted)
 }
 
+/// Returns those of the `places` with this candidate that the filtered tables confirm, each with its origin's group.
+async fn confirm<'t>(
+    query: &Query<'_>,
+    measure: &Measure,
+    counters: &[&Field],
+    filter: &Selection,
+    mut places: Vec<Place<'t>>,
+) -> sqlx::Result<Vec<(Place<'t>, Group)>> {
+    let query = query.with_filter(filter.clone()).await?;
+
+    let inside = filtered_tables(&query, Side::Selected, measure, counters, &places).await?;
+    let members_at = |place: Place<'_>| origin(inside.get(&place.table)?, place.version);
+    places.retain(|place| members_at(*place).is_some());
+
+    let outside = filtered_tables(&query, Side::Others, measure, counters, &places).await?;
+    let group_at = |place: Place<'t>| {
+        let members = members_at(place)?.clone();
+        let others = outside.get(&place.table)?.row_like(&members)?.clone();
+        is_confirmed(&members, &others).then(|| (place, Group { filter: filter.clone(), members, others }))
+    };
+    Ok(places.into_iter().filter_map(group_at).collect())
+}
+
+/// Returns the row with which a version's rise began: the newest one up to that version whose highlight wasn't fixed by then.
+fn origin<'t>(table: &'t ByVersion, version: &Version) -> Option<&'t Version> {
+    let is_later = |sort_key: &str| compare_ignoring_commit(sort_key, &version.sort_key).is_gt();
+    let is_open = |row: &Version| row.is_highlighted && row.fix.as_ref().is_none_or(|fix| is_later(&fix.sort_key));
+    table.versions.iter().find(|row| !is_later(&row.sort_key) && is_open(row))
+}
+
 /// Computes the tables of these `places` for one side of the query's filter, keyed by their index.
 async fn filtered_tables(
     query: &Query<'_>,
@@ -156,10 +177,11 @@ async fn filtered_tables(
 
 /// Returns whether a highlighted group stands out from the other upgraders, and mostly lacks its rise without upgrading.
 /// Otherwise, an outage on one platform would be blamed on the version.
-fn is_confirmed(members: &Version, others: Option<&Version>) -> bool {
-    let factor = |averages: Option<Averages>| averages.and_then(Averages::factor).unwrap_or(1.0);
-    let own = factor(members.upgrade);
-    let others = factor(others.and_then(|others| others.upgrade));
+fn is_confirmed(members: &Version, others: &Version) -> bool {
+    // Without a figure for the others, the rise may have hit everyone.
+    let Some(others) = others.upgrade.and_then(Averages::factor) else { return false };
+    let [own, control] =
+        [members.upgrade, members.control].map(|averages| averages.and_then(Averages::factor).unwrap_or(1.0));
 
-    others.is_finite() && factor(members.control).powi(2) < own && own >= HIGHLIGHT_FACTOR * others.max(1.0)
+    others.is_finite() && control.powi(2) < own && own >= HIGHLIGHT_FACTOR * others.max(1.0)
 }
