@@ -600,3 +600,44 @@ fn table_of_shares_names_and_marks_a_label_that_rose_in_one_group() {
         ["+400% Shop › Searches (slow) after upgrading to 2.0.0 on Shop › Arm 1.0% → 5.0% of searches"]
     );
 }
+
+/// Builds the lines of 12 shops that install a release every ten days, from 1.0.0 to 1.3.0. Each has a `shop` section.
+fn four_releases(sections: &[Value; 4]) -> Vec<Value> {
+    shop_lines(1..=12, 1..=40, |_, days_ago| {
+        let release = (40 - days_ago as usize) / 10;
+        (["1.0.0", "1.1.0", "1.2.0", "1.3.0"][release], sections[release].clone())
+    })
+}
+
+#[test]
+fn fix_of_a_share_is_not_highlighted_but_the_next_regression_is() {
+    let lines = four_releases(&[searches(90, 10), searches(40, 60), searches(90, 10), searches(40, 60)]);
+    let receiver = with_lines(&fields(), &[], lines);
+
+    let expected = [
+        "+500% Shop › Searches (slow) after upgrading to 1.3.0 10% → 60% of searches",
+        "+500% Shop › Searches (slow) after upgrading to 1.1.0 10% → 60% of searches fixed in 1.2.0",
+    ];
+    assert_eq!(receiver.page("/").texts(".highlights a"), expected);
+    assert_eq!(receiver.page("/fields/shop.searches%5Bfast%5D?_nodes=1").texts(".high"), [""; 0]);
+}
+
+#[test]
+fn fix_of_a_share_keeps_the_highlight_of_a_label_that_had_not_fallen() {
+    let section = |fast, slow, stuck| json!({ "searches": { "fast": fast, "slow": slow, "stuck": stuck } });
+    let lines = four_releases(&[section(80, 10, 10), section(31, 60, 9), section(60, 10, 30), section(60, 10, 30)]);
+
+    let page = with_lines(&fields_with(&["fast", "slow", "stuck"]), &[], lines).page(PAGE);
+    assert_eq!(page.texts(".by-label .high"), ["30%", "60%"]);
+}
+
+#[test]
+fn fix_of_a_label_with_per_keeps_the_highlights_of_the_others() {
+    let mut fields = fields();
+    fields[0]["per"] = json!("shop.orders");
+    let sections = [(90, 10), (40, 60), (90, 10), (90, 10)]
+        .map(|(fast, slow)| json!({ "orders": 100, "searches": { "fast": fast, "slow": slow } }));
+
+    let overview = with_lines(&fields, &[], four_releases(&sections)).page("/");
+    assert_eq!(overview.texts(".highlights b"), ["Shop › Searches (fast)", "Shop › Searches (slow)"]);
+}

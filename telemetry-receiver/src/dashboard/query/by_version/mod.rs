@@ -59,6 +59,7 @@ mod highlight;
 mod outliers;
 mod pairing;
 mod pairs;
+mod recoveries;
 mod reports;
 mod sample;
 mod tally;
@@ -218,19 +219,31 @@ impl ByVersion {
     /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
     /// distort the result.
     async fn read(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let (tables, scores) = Self::compare(query, Side::Selected, measure, counters).await?;
+        let (tables, scores) = Self::read_without_groups(query, Side::Selected, measure, counters).await?;
         let groups = groups::find(query, measure, counters, &tables, scores).await?;
         Ok(tables.into_iter().zip(groups).map(|(table, groups)| Self { groups, ..table }).collect())
     }
 
     /// Returns each counter's table, and the scores from which its groups can be found.
+    async fn read_without_groups(
+        query: &Query<'_>,
+        side: Side,
+        measure: &Measure,
+        counters: &[&Field],
+    ) -> sqlx::Result<(Vec<Self>, Vec<ScoresByVersion>)> {
+        let (mut tables, scores) = Self::compare(query, side, measure, counters).await?;
+        recoveries::remove_highlights(query, side, measure, counters, &mut tables).await?;
+        Ok((tables, scores))
+    }
+
+    /// Computes each counter's table by itself.
     async fn compare(
         query: &Query<'_>,
         side: Side,
         measure: &Measure,
         counters: &[&Field],
     ) -> sqlx::Result<(Vec<Self>, Vec<ScoresByVersion>)> {
-        if Distortion::find(query, measure).is_some() {
+        if counters.is_empty() || Distortion::find(query, measure).is_some() {
             return Ok(Default::default());
         }
         let Some(sample) = Sample::choose(query, measure) else { return Ok(Default::default()) };

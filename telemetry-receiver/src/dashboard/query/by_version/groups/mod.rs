@@ -171,7 +171,7 @@ async fn filtered_tables(
     let indexes: BTreeSet<_> = places.iter().map(|place| place.table).collect();
     let wanted: Vec<_> = indexes.iter().map(|index| counters[*index]).collect();
 
-    let (tables, _) = ByVersion::compare(query, side, measure, &wanted).await?;
+    let (tables, _) = ByVersion::read_without_groups(query, side, measure, &wanted).await?;
     Ok(indexes.into_iter().zip(tables).collect())
 }
 
