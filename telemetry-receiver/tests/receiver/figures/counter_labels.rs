@@ -641,3 +641,12 @@ fn fix_of_a_label_with_per_keeps_the_highlights_of_the_others() {
     let overview = with_lines(&fields, &[], four_releases(&sections)).page("/");
     assert_eq!(overview.texts(".highlights b"), ["Shop › Searches (fast)", "Shop › Searches (slow)"]);
 }
+
+#[test]
+fn label_that_rose_by_the_most_points_leads() {
+    let section = |fast, slow, stuck| json!({ "searches": { "fast": fast, "slow": slow, "stuck": stuck } });
+    let lines = upgrade(&section(92, 7, 1), &section(74, 20, 6));
+
+    let overview = with_lines(&fields_with(&["fast", "slow", "stuck"]), &[], lines).page("/");
+    assert_eq!(overview.texts(".highlights b"), ["Shop › Searches (slow)"]);
+}

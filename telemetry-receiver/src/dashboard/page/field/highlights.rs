@@ -21,17 +21,22 @@ pub(in crate::dashboard::page) fn of_field(context: &Context<'_>, field: &Field,
 
 /// Chooses the highlights that a card leads with.
 pub(in crate::dashboard::page) fn leading(mut highlights: Vec<Highlight>) -> Vec<Highlight> {
+    // One regression can move several labels of a field, and their sum. A rare label has the largest factor, but the one
+    // that rose by the most points affects the most events. Any label says more than the sum.
+    highlights.sort_by(|one, other| {
+        let rank = |highlight: &Highlight| (highlight.is_secondary, !highlight.is_label);
+        rank(one).cmp(&rank(other)).then(other.rise.total_cmp(&one.rise))
+    });
+    let mut places = HashSet::new();
+    highlights.retain(|highlight| {
+        highlight.derived_from.clone().is_none_or(|field| places.insert((field, highlight.version.clone())))
+    });
+
     // Sorted by size alone, three old highlights could displace that of the current version.
     highlights.sort_by(|one, other| {
         let by_fix = one.fix.is_some().cmp(&other.fix.is_some());
         let by_version = by_fix.then_with(|| compare_versions(&other.version, &one.version));
         by_version.then(one.is_secondary.cmp(&other.is_secondary)).then(other.factor.total_cmp(&one.factor))
-    });
-
-    // One regression can move several labels of a field, and their sum.
-    let mut places = HashSet::new();
-    highlights.retain(|highlight| {
-        highlight.derived_from.clone().is_none_or(|field| places.insert((field, highlight.version.clone())))
     });
     highlights.truncate(MAX_HIGHLIGHTS);
     highlights
@@ -55,8 +60,10 @@ fn highlight(context: &Context<'_>, field: &Field, table: &ByVersion, version: &
     Some(Highlight {
         field: context.field_name(field),
         derived_from: field.derived_from.clone(),
+        is_label: field.counted_label().is_some(),
         version: version.name.clone(),
         factor: upgrade.factor().unwrap_or_default(),
+        rise: upgrade.after - upgrade.before,
         is_secondary: upgrade.before == 0.0 || is_traffic(context, field, table),
         figures: upgrade.has_figures.then(|| figures(context, field, table, upgrade)),
         fix: fixed_in(context, row),
