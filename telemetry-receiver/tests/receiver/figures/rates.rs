@@ -273,9 +273,21 @@ fn default_of_0_applies_to_the_reports_that_were_stored_without_it() {
 
     let page = receiver.page(PAGE);
     assert_eq!(page.number("Rate"), "4.0%");
-    assert_eq!(page.row("By version", "2.0.0"), "from 0 | – | 6.0% | 100% | 20");
-    assert_eq!(page.row("By version", "1.0.0"), "– | – | 0% | 0% | 30");
-    assert_contains(&page.tooltips()[0], "Rate: 0%");
+    assert_eq!(page.row("By version", "2.0.0"), "– | – | 6.0% | 100% | 20");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 0% | 0% | 10");
+}
+
+#[test]
+fn default_of_0_does_not_apply_before_the_counter_was_stored() {
+    let lines = |days_ago| shop_lines(1..=30, days_ago, |_, _| ("1.0.0", shop(2, 100)));
+    let mut receiver = with_lines(&json!([fields()[0]]), &[], lines(4..=22));
+    let mut with_default = fields();
+    with_default[1]["default"] = json!(0);
+
+    change_catalogue(&mut receiver, &with_default);
+    receiver.import(&["--catalogue", "catalogue"], lines(1..=3));
+
+    assert_eq!(receiver.page(PAGE).figure("Rate"), "2.0% | of orders in the last 3 days");
 }
 
 #[test]

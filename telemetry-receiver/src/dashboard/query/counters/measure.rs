@@ -104,20 +104,13 @@ impl Measure {
             labels.extend(ever_listed.filter_map(|label| reported.counter_of_former_label(label)));
         }
 
-        let mut days = UsableDays::read(query, counter).await?;
+        let days = UsableDays::read(query, counter).await?;
         let mut per = None;
         if query.audience.sees_totals()
             && let Some(denominator) = catalogue.denominator(counter)
         {
             let missing = reported.missing_counter();
             let days_of_denominator = UsableDays::read(query, denominator).await?;
-
-            // A default also applies to the reports that were stored before the first one with the counter.
-            if missing == MissingCounter::Zero
-                && let Some(&first) = query.snapshot.days_with(&reported.path).await?.first()
-            {
-                days.known.add_before(first, &days_of_denominator.known);
-            }
 
             per = Some(Denominator {
                 counter: denominator.clone(),
