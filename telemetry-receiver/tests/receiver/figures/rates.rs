@@ -228,17 +228,36 @@ fn release_that_fixes_all_failures_has_a_rate_of_0() {
 }
 
 #[test]
-fn version_between_a_backport_and_its_original_is_left_out() {
-    let lines = shop_lines(1..=40, 1..=15, |number, _| match number {
-        ..=10 => ("1.0.1", shop(4, 100)),
-        11..=20 => ("2.0.0", json!({ "orders": 100 })),
-        21..=30 => ("2.0.1", shop(2, 100)),
-        _ => ("2.0.2", json!({ "orders": 100 })),
+fn release_that_fixes_all_failures_keeps_its_row_if_a_later_one_fails_again() {
+    let lines = shop_lines(1..=41, 1..=15, |number, _| match number {
+        ..=10 => ("0.9.0", json!({ "orders": 100 })),
+        11..=20 => ("1.0.0", shop(6, 100)),
+        21..=40 => ("2.0.0", json!({ "orders": 100 })),
+        _ => ("2.1.0-dev", shop(2, 100)),
     });
 
     let page = with_lines(&fields(), &[], lines).page(PAGE);
     assert_eq!(page.number("Rate"), "2.0%");
-    assert_eq!(page.texts("#by-version tbody th"), ["2.0.2", "2.0.1", "1.0.1"]);
+    assert_eq!(page.texts("#by-version tbody th"), ["2.0.0", "1.0.0"]);
+}
+
+#[test]
+fn release_without_the_counter_is_left_out_if_any_report_sent_a_zero() {
+    let mut with_labels = fields();
+    with_labels[1]["type"] = json!("counts");
+    with_labels[1]["labels"] = json!(["card"]);
+
+    for (fields, [none, some]) in [(fields(), [json!(0), json!(4)]), (with_labels, [json!({}), json!({ "card": 4 })])] {
+        let lines = shop_lines(1..=30, 1..=15, |number, _| match number {
+            ..=5 => ("1.0.0", json!({ "orders": 100, "failures": none })),
+            6..=10 => ("1.0.0", json!({ "orders": 100, "failures": some })),
+            _ => ("2.0.0", json!({ "orders": 100 })),
+        });
+
+        let page = with_lines(&fields, &[], lines).page(PAGE);
+        assert_eq!(page.number("Rate"), "2.0%");
+        assert_contains(&page.text(), "The rate excludes the versions that never sent one of its counters: 2.0.0.");
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! Products omit a counter that is 0, so a single report doesn't show whether its sender has the counter at all. If
 //! 2.0 adds `failed` and 1.0 counted as 0 failures, the upgrades to 2.0 would look like a rising rate. But if 2.1 never
-//! sends `failed`, it has probably fixed the failures.
+//! sends `failed`, it has probably fixed the failures, unless the product sends zeros. Then 2.1 has renamed the counter.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +35,8 @@ pub(super) struct Rollouts {
     versions: BTreeSet<String>,
     /// The versions that have sent a counter, keyed by its path.
     senders: BTreeMap<String, BTreeSet<String>>,
+    /// The paths of the counters that any report had with the value 0.
+    with_zeros: BTreeSet<String>,
 }
 
 impl Rollouts {
@@ -54,8 +56,16 @@ impl Rollouts {
 
         let days = searched_days(query);
         let Some(first) = days.first() else { return Ok(rollouts) };
-        let fields = [version_path(query), OLDEST];
-        let mut versions = query.snapshot.values_by_day(first.day()..=query.timeline.last, &fields).await?;
+        let mut versions =
+            query.snapshot.values_by_day(first.day()..=query.timeline.last, &[version_path(query), OLDEST]).await?;
+
+        for field in fields.iter().filter(|field| query.catalogue.denominator(field).is_some()) {
+            let path = field.reported_path();
+            let counter = query.catalogue.label_sum(path).map_or(path, |sum| &sum.path);
+            if query.snapshot.days_with_value(counter, "0").await?.last() >= Some(&first.day()) {
+                rollouts.with_zeros.insert(path.to_owned());
+            }
+        }
 
         // Most versions have sent every counter on the first day that is searched, so most days need no sets.
         for day in days.into_iter().rev() {
@@ -83,20 +93,19 @@ impl Rollouts {
         let senders = senders_of(counter);
         let without_denominator = &self.versions - senders_of(denominator);
 
-        // A counter can be backported, so only a version that is newer than every sender is sure to have it.
         let is_ordered = |version: &&String| without_build_metadata(version).is_some();
-        let newest_sender = senders.iter().filter(is_ordered).max_by(|one, other| compare_ignoring_commit(one, other));
+        let oldest_sender = senders.iter().filter(is_ordered).min_by(|one, other| compare_ignoring_commit(one, other));
         let is_newer = |version: &String| {
-            is_ordered(&version) && newest_sender.is_none_or(|sender| compare_ignoring_commit(version, sender).is_gt())
+            is_ordered(&version) && oldest_sender.is_none_or(|sender| compare_ignoring_commit(version, sender).is_gt())
         };
 
         let mut without_counter = &(&self.versions - senders) - &without_denominator;
         match missing {
             MissingCounter::Zero => without_counter.clear(),
-            MissingCounter::Unknown => {}
-            MissingCounter::ZeroIfImplemented => {
+            MissingCounter::ZeroIfImplemented if !self.with_zeros.contains(counter.reported_path()) => {
                 without_counter.retain(|version| !senders.is_empty() && !is_newer(version));
             }
+            MissingCounter::ZeroIfImplemented | MissingCounter::Unknown => {}
         }
         LeftOutVersions { without_counter, without_denominator }
     }

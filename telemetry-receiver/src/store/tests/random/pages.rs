@@ -216,7 +216,9 @@ impl Pages<'_> {
         let searched = || self.with_sets.range(self.last - 96..=self.last);
         let [with_crashes, with_calls] = ["crashes", "calls"]
             .map(|counter| searched().flat_map(|day| timeline.versions_with(counter, *day)).collect::<Names>());
-        let has_fixed = |version: &str| with_crashes.iter().all(|sender| compare_versions(version, sender).is_gt());
+        let has_fixed = |version: &str| {
+            with_crashes.is_empty() || with_crashes.iter().any(|sender| compare_versions(version, sender).is_gt())
+        };
         let has_both =
             |version: &&str| (with_crashes.contains(*version) || has_fixed(version)) && with_calls.contains(*version);
 
