@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
 use crate::fixtures::catalogues::reload;
-use crate::fixtures::fleets::{daily_and_weekly_lines, orders_as};
+use crate::fixtures::fleets::{daily_and_weekly_lines, orders_as, upgrade};
 use crate::fixtures::{shop_line, values, with_lines};
 use crate::support::{TestReceiver, assert_contains, exported, report, sheets};
 
@@ -206,4 +206,32 @@ fn pages_keep_the_old_buckets_until_a_count_has_been_converted_to_a_number() {
 
     drop(lock);
     wait_until(|| values(&receiver, "shop.orders") == ["5 to 10"]);
+}
+
+#[test]
+fn gauges_without_a_total_are_compared_by_version() {
+    let fields = json!([
+        { "path": "shop.memory", "type": "number" },
+        { "path": "shop.backlog", "type": "integer" },
+        { "path": "shop.load", "type": "count", "unit": "%" },
+    ]);
+    let before = json!({ "memory": 227.4, "backlog": 4, "load": 10 });
+    let after = json!({ "memory": 454.8, "backlog": 12, "load": 40 });
+    let receiver = with_lines(&fields, &[], upgrade(&before, &after));
+
+    assert_eq!(receiver.page("/").texts(".highlights b"), ["Shop › Load", "Shop › Backlog", "Shop › Memory"]);
+
+    let page = receiver.page("/fields/shop.memory");
+    // Values are stored with a precision of about 1%.
+    assert_eq!(page.row("By version", "2.0.0"), "+102% | 0% | 460 | 20");
+    assert!(page.find_figure("Total").is_none());
+}
+
+#[test]
+fn count_that_is_a_feature_says_how_to_compare_it_by_version() {
+    let lines = || upgrade(&json!({ "orders": 0 }), &json!({ "orders": 3 }));
+    let page = |options| with_lines(&orders_as("count"), options, lines()).page("/fields/shop.orders").text();
+
+    assert_contains(&page(&[]), r#"To compare it by version, set "feature": false"#);
+    assert!(!page(&["--public"]).contains("catalogue"));
 }

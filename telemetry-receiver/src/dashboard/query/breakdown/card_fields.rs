@@ -6,7 +6,6 @@ use crate::catalogue::field::{Field, Kind, label_path_of, total_of_increase};
 use crate::dashboard::query::Query;
 use crate::dashboard::query::by_version::ByVersion;
 use crate::dashboard::query::segment::Segment;
-use crate::dashboard::query::totals::has_total;
 use crate::store::tables::days::sets::batches;
 
 /// Returns the fields shown on the overview's cards.
@@ -35,7 +34,7 @@ pub(crate) fn can_have_highlight(query: &Query<'_>, field: &Field, all: &Segment
     ByVersion::has_highlights(query)
         && field.can_be_highlighted()
         && (field.is_counter() || all.distribution_of(field).is_some())
-        && Shape::new(field, all).shows_totals(field, query)
+        && Shape::new(field, all).is_compared_by_version(field, query)
 }
 
 /// Returns `true` for the increase of a total that nobody reports, so that other products don't query KurrentDB's.
@@ -46,7 +45,8 @@ pub(crate) fn lacks_its_total(field: &Field, all: &Segment) -> bool {
 /// Loads the fields on the overview that can have a highlight, counters first.
 pub(crate) async fn read_with_highlights<'c>(query: &Query<'c>) -> sqlx::Result<Vec<&'c Field>> {
     let fields = all(query.catalogue);
-    let gauges = fields.iter().filter(|field| has_total(field) && !field.is_counter());
+    let gauges =
+        fields.iter().filter(|field| field.kind.scale().is_some() && !field.is_counter() && field.can_be_highlighted());
     let paths: Vec<_> = gauges.map(|field| field.path.as_str()).collect();
     let Some(segment) = query.segment(query.timeline.last, &paths).await? else { return Ok(Vec::new()) };
 
