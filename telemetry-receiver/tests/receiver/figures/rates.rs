@@ -137,7 +137,8 @@ fn page_and_overview_show_the_rate_of_the_last_seven_days() {
     let page = receiver.page(PAGE);
     assert_eq!(page.figure("Rate"), "4.5% | from 2.5% on 7 Dec | of orders in the last 7 days");
     assert_contains(&page.tooltips()[0], "Rate: 2.5%");
-    assert_eq!(receiver.page("/").texts(".rates tbody td")[1..6], ["4.5% of orders", "2.5%", "1.8×", "30 100%", "90"]);
+    assert_eq!(receiver.page("/").texts(".rates tbody td")[1..5], ["4.5% of orders", "2.5%", "30 100%", "90"]);
+    assert_contains(&page.figure("Daily total"), "90 | total 0% since 7 Dec");
 }
 
 #[test]
@@ -202,7 +203,7 @@ fn line_on_the_overview_is_the_rate_and_not_the_traffic() {
     let overview = with_lines(&fields(), &[], upgrade(&shop(1, 50), &shop(2, 100))).page("/");
 
     assert_contains(&overview.attributes(".rates .sparkline", "title").concat(), "Highest daily rate: 2.0%");
-    assert_eq!(overview.texts(".rates .change"), ["1.0×"]);
+    assert_eq!(overview.texts(".rates tbody td")[1..3], ["2.0% of orders", "2.0%"]);
 }
 
 #[test]

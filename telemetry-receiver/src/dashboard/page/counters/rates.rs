@@ -6,12 +6,12 @@ use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::audience::Share;
 use crate::dashboard::format::{DASH, short_day};
 use crate::dashboard::page::context::Context;
-use crate::dashboard::page::{Cell, Chart, ChartKind, Colour, Figure, Point, Series};
+use crate::dashboard::page::{Chart, ChartKind, Colour, Figure, Point, Series};
 use crate::dashboard::query::counters::Compared;
 use crate::dashboard::query::counters::rates::RateSums;
 use crate::dashboard::query::counters::rollouts::NO_VERSION;
 use crate::dashboard::query::trend::TrendDay;
-use crate::dashboard::rate_format::{RateFormat, factor};
+use crate::dashboard::rate_format::RateFormat;
 use crate::values::version::compare_versions;
 
 /// Stands for a change that has no percentage.
@@ -169,14 +169,4 @@ pub(in crate::dashboard::page) fn left_out_footnote(context: &Context<'_>, field
         );
     }
     Some(footnote)
-}
-
-/// Builds the cell for the factor between two rates, such as `2.6×`. It is a dash if the rate has stayed at 0.
-pub(in crate::dashboard::page) fn factor_cell(before: Option<f64>, now: Option<f64>) -> Cell {
-    let text = match before.zip(now) {
-        Some((before, now)) if before > 0.0 => factor(now / before),
-        Some((0.0, now)) if now > 0.0 => FROM_ZERO.to_owned(),
-        _ => return Cell::UnknownNumber,
-    };
-    Cell::Change { text, is_high: false }
 }

@@ -5,7 +5,7 @@ use crate::catalogue::field::Field;
 use crate::dashboard::format::{Unit, long_day, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::label_events::{LabelEvents, percent_cell};
-use crate::dashboard::page::counters::rates::{SHARE_OF_EVENTS, factor_cell};
+use crate::dashboard::page::counters::rates::{FROM_ZERO, SHARE_OF_EVENTS};
 use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last};
 use crate::dashboard::page::sheet_row::SheetRow;
 use crate::dashboard::page::{
@@ -15,6 +15,7 @@ use crate::dashboard::query::counters::Compared;
 use crate::dashboard::query::counters::labels::LabelSums;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::trend::TrendDay;
+use crate::dashboard::rate_format::factor;
 
 pub(super) const REMAINING: &str = "Remaining labels";
 
@@ -131,4 +132,14 @@ fn label_rows(context: &Context<'_>, field: &Field, values: &[ValueRow], weeks: 
         });
     }
     rows
+}
+
+/// Builds the cell for the factor between two rates, such as `2.6×`. It is a dash if the rate has stayed at 0.
+fn factor_cell(before: Option<f64>, now: Option<f64>) -> Cell {
+    let text = match before.zip(now) {
+        Some((before, now)) if before > 0.0 => factor(now / before),
+        Some((0.0, now)) if now > 0.0 => FROM_ZERO.to_owned(),
+        _ => return Cell::UnknownNumber,
+    };
+    Cell::Change { text, is_high: false }
 }

@@ -73,7 +73,11 @@ fn total_figure(context: &Context<'_>, details: &Details<'_>) -> Option<Figure> 
 
     if let Some(compared) = context.compared_total(total) {
         figure.beside = match context.comparison.baseline {
-            Baseline::Start(start, _) => format!("{compared} since {}", short_day(total.baseline_day.unwrap_or(start))),
+            Baseline::Start(start, _) => {
+                // Beside a rate, a bare "+35%" would be read as the rate's change.
+                let subject = if context.counters.rate(field).is_some() { "total " } else { "" };
+                format!("{subject}{compared} since {}", short_day(total.baseline_day.unwrap_or(start)))
+            }
             Baseline::All | Baseline::Nothing => format!("{compared} of the overall total"),
         };
     }

@@ -7,7 +7,7 @@ use super::reported::Reported;
 use crate::catalogue::field::Field;
 use crate::dashboard::format::capitalized;
 use crate::dashboard::page::context::Context;
-use crate::dashboard::page::counters::rates::{Rate, factor_cell};
+use crate::dashboard::page::counters::rates::Rate;
 use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last, users_cell, users_column};
 use crate::dashboard::page::{Card, Cell, Column, Name, Note, Row, Sparkline, Table, TableKind};
 use crate::dashboard::query::by_version::Tables;
@@ -55,7 +55,6 @@ impl Layout<'_> {
         let mut columns = vec![Column::Sparkline, Column::named("Rate")];
         if self.has_baseline {
             columns.extend(context.comparison_column("Rate on", self.notes.baseline_day, "Overall rate"));
-            columns.push(Column::named(if context.comparison.is_over_time() { "Change" } else { "Difference" }));
         }
         columns.extend([users_column(context), Column::named(DAILY_TOTAL), Column::Note]);
         columns
@@ -70,7 +69,6 @@ impl Layout<'_> {
         if self.has_baseline {
             let baseline = rate.sums.baseline.as_ref().and_then(RateSums::rate);
             cells.push(Cell::number(baseline.map(|baseline| rate.format.amount(baseline))));
-            cells.push(factor_cell(baseline, now));
         }
 
         cells.push(users_cell(context, field, &counter.values));
