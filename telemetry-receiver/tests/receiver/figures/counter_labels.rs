@@ -233,13 +233,14 @@ fn overview_leads_with_one_highlight_of_a_field_and_lists_all() {
 
 #[test]
 fn faster_release_does_not_displace_a_slower_one() {
+    let section = |fast, medium, slow| json!({ "searches": { "fast": fast, "medium": medium, "slow": slow } });
     let lines = shop_lines(1..=24, 1..=16, |number, days_ago| match (days_ago, number) {
-        (8.., _) => ("1.0.0", searches(50, 50)),
-        (_, ..=12) => ("2.0.0", searches(10, 90)),
-        _ => ("3.0.0", searches(90, 10)),
+        (8.., _) => ("1.0.0", section(30, 40, 30)),
+        (_, ..=12) => ("2.0.0", section(30, 10, 60)),
+        _ => ("3.0.0", section(60, 10, 30)),
     });
 
-    let page = with_lines(&fields(), &[], lines).page("/");
+    let page = with_lines(&fields_with(&["fast", "medium", "slow"]), &[], lines).page("/");
     assert_eq!(page.texts(".highlights b"), ["Shop › Searches (fast)", "Shop › Searches (slow)"]);
 }
 
@@ -629,6 +630,14 @@ fn fix_of_a_share_keeps_the_highlight_of_a_label_that_had_not_fallen() {
 
     let page = with_lines(&fields_with(&["fast", "slow", "stuck"]), &[], lines).page(PAGE);
     assert_eq!(page.texts(".by-label .high"), ["30%", "60%"]);
+}
+
+#[test]
+fn regression_beyond_the_speed_up_that_it_undoes_is_highlighted() {
+    let lines = four_releases(&[searches(50, 50), searches(80, 20), searches(5, 95), searches(5, 95)]);
+
+    let overview = with_lines(&fields(), &[], lines).page("/");
+    assert_contains(&overview.texts(".highlights a")[0], "+375% Shop › Searches (slow) after upgrading to 1.2.0");
 }
 
 #[test]

@@ -17,7 +17,7 @@ const MIN_STANDARD_ERRORS: f64 = 3.0;
 const MIN_SIGN_TEST: f64 = 5.0;
 
 /// A clear rise or fall by this factor, beyond that of the control group, is a [turning point](super::turning_points).
-pub(super) const TURNING_FACTOR: f64 = 1.25;
+const TURNING_FACTOR: f64 = 1.25;
 
 /// A large rise is undone once less than this share of it remains. Noise can leave more than a highlight needs: +1,148%
 /// and then −84% leave a factor of 2.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::highlight::TURNING_FACTOR;
+use super::highlight::is_undone;
 use super::{Averages, ByVersion, Side, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
@@ -59,7 +59,8 @@ fn find(labels: &[&ByVersion]) -> Vec<BTreeSet<String>> {
             continue;
         }
         for (table, recoveries) in labels.iter().zip(&mut recoveries) {
-            if table.row_like(version).is_some_and(has_fallen) {
+            let fixing = table.versions.iter().find(|row| row.sort_key == fix.sort_key);
+            if fixing.zip(table.row_like(version)).is_some_and(|(fixing, fixed)| recovers(fixing, fixed)) {
                 recoveries.insert(fix.sort_key.clone());
             }
         }
@@ -67,12 +68,15 @@ fn find(labels: &[&ByVersion]) -> Vec<BTreeSet<String>> {
     recoveries
 }
 
-/// Returns whether a highlight follows a fall. The newest version is the first row.
+/// Returns whether any of a table's highlights could be a recovery. The newest version is its first row.
 fn may_have_recovery(table: &ByVersion) -> bool {
-    table.versions.iter().skip_while(|version| !version.is_highlighted).any(has_fallen)
+    let mut highlighted = table.versions.iter().enumerate().filter(|(_, version)| version.is_highlighted);
+    highlighted.any(|(index, version)| table.versions[index + 1..].iter().any(|older| recovers(version, older)))
 }
 
-/// Any rise lowers all other shares a little, which explains no later highlight.
-fn has_fallen(version: &Version) -> bool {
-    version.upgrade.and_then(Averages::factor).is_some_and(|factor| factor * TURNING_FACTOR < 1.0)
+/// Returns whether a share's fall in an `older` version explains its rise. Any regression lowers all other shares a
+/// little, which is no excuse for tripling one.
+fn recovers(version: &Version, older: &Version) -> bool {
+    let [rise, fall] = [version, older].map(|row| row.upgrade.and_then(Averages::factor));
+    rise.zip(fall).is_some_and(|(rise, fall)| is_undone(rise, fall))
 }
