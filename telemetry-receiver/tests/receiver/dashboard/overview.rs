@@ -241,6 +241,14 @@ fn flag_label_and_version_filter_chips_can_be_inverted() {
 }
 
 #[test]
+fn negated_chip_keeps_the_name_that_the_catalogue_gives_a_range() {
+    let fields = json!([{ "path": "shop.users", "type": "count", "names": { "Up to 8": "Up to 8 (Free)" } }]);
+    let receiver = with_lines(&fields, &[], [shop_line(1, 1, "1.0.0", json!({ "users": 20 }))]);
+
+    assert_eq!(receiver.page("/?_not=shop.users:0..8").texts(".chip"), ["Shop › Users: not Up to 8 (Free) ✕"]);
+}
+
+#[test]
 fn negated_chip_names_the_values_that_remain() {
     let receiver = with_backends(&[]);
 
