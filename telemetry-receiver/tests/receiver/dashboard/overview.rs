@@ -241,6 +241,17 @@ fn flag_label_and_version_filter_chips_can_be_inverted() {
 }
 
 #[test]
+fn page_of_downgrades_says_which_release_they_run_now() {
+    let lines = (1..=16).flat_map(|days_ago| {
+        let version = move |number| if number <= 20 && days_ago <= 3 { "1.0.0" } else { "2.0.0" };
+        (1..=60).map(move |number| shop_line(number, days_ago, version(number), json!({})))
+    });
+
+    let page = with_lines(&json!([{ "path": "shop.sso", "type": "flag" }]), &[], lines).page("/?_back=2.0");
+    assert_contains(&page.texts(".compared tbody th").join(" | "), "Release: 1.0");
+}
+
+#[test]
 fn negated_chip_keeps_the_name_that_the_catalogue_gives_a_range() {
     let fields = json!([{ "path": "shop.users", "type": "count", "names": { "Up to 8": "Up to 8 (Free)" } }]);
     let receiver = with_lines(&fields, &[], [shop_line(1, 1, "1.0.0", json!({ "users": 20 }))]);
