@@ -200,6 +200,9 @@ fn invalid_connection_settings_are_refused_unless_the_url_overrides_them() {
         ("ssl-mode=verify-full", &[], &unknown_parameter),
         ("sslMode=verify-full", &[], &unknown_parameter),
         ("ssl=true", &[], &unknown_parameter),
+        ("useSSL=true", &[], &unknown_parameter),
+        ("tls=true", &[], &unknown_parameter),
+        ("sslmode=require&ssl=true", &[], VERIFIED),
         ("", &[("PGOPTIONS", not_utf8)], "invalid PGOPTIONS: expected UTF-8 text"),
         ("sslmode=require", &[("PGSSLMODE", Path::new("required")), ("PGPORT", Path::new("1,2"))], VERIFIED),
     ] {

@@ -221,10 +221,9 @@ fn known_parameters(query: &str) -> Result<Vec<Parameter<'_>>, String> {
     let (known, unknown): (Vec<_>, Vec<_>) =
         parameters.partition(|parameter| SUPPORTED_PARAMETERS.contains(&parameter.name));
 
-    // Other drivers spell it `ssl-mode`, `sslMode` or `ssl`. Without it, the connection could be unencrypted.
-    let means_ssl_mode =
-        |name: &str| ["ssl", "sslmode"].contains(&name.replace(['-', '_'], "").to_lowercase().as_str());
-    if unknown.iter().any(|parameter| means_ssl_mode(parameter.name)) {
+    // Other drivers spell it `ssl-mode`, `useSSL` or `tls`. Without it, the connection could be unencrypted.
+    let is_about_tls = |name: &str| ["ssl", "tls"].iter().any(|word| name.to_lowercase().contains(word));
+    if last_value(&known, "sslmode").is_none() && unknown.iter().any(|parameter| is_about_tls(parameter.name)) {
         return Err(format!("unknown TLS parameter in the database URL: expected sslmode, with {SSL_MODES}"));
     }
 
