@@ -114,7 +114,7 @@ impl ImportBatch {
             match outcome {
                 InsertOutcome::Stored => {
                     stored += 1;
-                    summary.unidentified += usize::from(report.installation.is_none());
+                    summary.add_if_unidentified(report);
                     summary.likely_retries += usize::from(context.is_likely_retry);
                 }
                 InsertOutcome::Duplicate => repeated.push((report, &context.position)),

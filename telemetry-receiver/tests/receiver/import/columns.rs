@@ -45,6 +45,15 @@ fn summary_counts_the_reports_that_lack_the_identifier_of_the_catalogue() {
 }
 
 #[test]
+fn summary_counts_the_kurrentdb_reports_that_lack_an_identifier() {
+    let mut node = row(1, 0);
+    node["body"]["environment"] = json!({ "coreCount": 4 });
+
+    let summary = TestReceiver::start().import(&TABLE, [node, row(2, 1)]);
+    assert_contains(&summary, "Imported 2 reports\n1 report had no persistent identifier in database.firstEpochId");
+}
+
+#[test]
 fn second_file_keeps_the_identical_reports_of_other_installations() {
     let receiver = start("server");
     import(&receiver, &[], &[row(1, 0)]);
