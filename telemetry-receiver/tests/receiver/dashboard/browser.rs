@@ -63,6 +63,10 @@ fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     browser.open(&url).unwrap();
     assert_eq!(browser.evaluate("getComputedStyle(document.querySelector('.tint')).display").unwrap(), "table-cell");
 
+    // A group's name must not be squeezed by its four figures.
+    browser.open(&filtered).unwrap();
+    assert_eq!(browser.evaluate("document.querySelector('.departures tbody th').offsetWidth > 200").unwrap(), true);
+
     browser.set_screen(1280, "light").unwrap();
     browser.open(&url).unwrap();
     let [chart, table] =

@@ -141,7 +141,7 @@ fn small_installations_are_compared_only_with_each_other() {
 fn card_says_if_too_few_left_or_days_have_expired() {
     let last = |number| if number <= 49 { 22 } else { 1 };
     let mut receiver = with_shops(&[], 100, last, |number| ("1.0.0", json!({ "mail": number > 49 })));
-    assert_contains(&card(&receiver, "/"), "Too few left to search");
+    assert_contains(&card(&receiver, "/"), "Fewer than 50 departures are too few to search");
     assert!(!card(&receiver, "/").contains("expired"));
 
     expire(&mut receiver, 25);

@@ -108,3 +108,13 @@ fn field_of_the_wrong_kind_is_refused_with_the_cause() {
         assert_contains(&response.body, cause);
     }
 }
+
+#[test]
+fn falling_gauges_count_towards_the_eight_counters() {
+    let paths: Vec<_> = (1..=9).map(|number| format!("shop.gauge{number}")).collect();
+    let fields: Vec<_> = paths.iter().map(|path| json!({ "path": path, "type": "count" })).collect();
+    let receiver = with_lines(&fields.into(), &[], []);
+
+    let filter: Vec<_> = paths.iter().map(|path| format!("_falling={path}")).collect();
+    assert_contains(&receiver.get(&format!("/?{}", filter.join("&"))).body, "it has 9 counters, but the limit is 8");
+}

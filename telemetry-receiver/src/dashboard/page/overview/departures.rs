@@ -144,7 +144,7 @@ fn active_cell(context: &Context<'_>, group: &Group) -> Cell {
 
 fn why_no_groups(departures: &Departures) -> String {
     if departures.selection.left < MIN_FOR_SEARCH {
-        format!("Too few left to search for groups that leave more often. That takes {MIN_FOR_SEARCH}.")
+        format!("Fewer than {MIN_FOR_SEARCH} departures are too few to search for groups that leave more often.")
     } else {
         "No group stands out from the installations of its age and size.".to_owned()
     }
