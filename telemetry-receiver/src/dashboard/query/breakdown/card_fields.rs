@@ -45,8 +45,10 @@ pub(crate) fn lacks_its_total(field: &Field, all: &Segment) -> bool {
 /// Loads the fields on the overview that can have a highlight, counters first.
 pub(crate) async fn read_with_highlights<'c>(query: &Query<'c>) -> sqlx::Result<Vec<&'c Field>> {
     let fields = all(query.catalogue);
-    let gauges =
-        fields.iter().filter(|field| field.kind.scale().is_some() && !field.is_counter() && field.can_be_highlighted());
+
+    // A lifetime total has no highlight of its own, but shows whether anyone has its increase.
+    let is_needed = |field: &Field| field.can_be_highlighted() || field.total.is_some();
+    let gauges = fields.iter().filter(|field| field.kind.scale().is_some() && !field.is_counter() && is_needed(field));
     let paths: Vec<_> = gauges.map(|field| field.path.as_str()).collect();
     let Some(segment) = query.segment(query.timeline.last, &paths).await? else { return Ok(Vec::new()) };
 
