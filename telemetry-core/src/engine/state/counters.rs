@@ -83,7 +83,7 @@ impl Counters {
         }
     }
 
-    pub(super) fn taint_excluded(&self, exclusions: &Exclusions) {
+    pub(in crate::engine) fn taint_excluded(&self, exclusions: &Exclusions) {
         for field in self.fields.iter().filter(|field| field.is_excluded(exclusions)) {
             field.counter.set_tainted(true);
         }
@@ -208,7 +208,7 @@ impl Snapshot {
     }
 
     /// Removes these counts from memory after the final save, so that they exist only in the state file.
-    pub(super) fn unload(&self) {
+    pub(in crate::engine) fn unload(&self) {
         self.field.counter.unload(&self.counts);
     }
 
