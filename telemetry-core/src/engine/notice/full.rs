@@ -16,7 +16,7 @@ impl Engine {
         ];
         if !self.product.page.is_empty() {
             lines.push(format!("For more information visit {}", self.product.page));
-        } else if let Some(line) = &self.more_information {
+        } else if let Some(line) = &self.notice_settings.more_information {
             lines.push(line.clone());
         }
 
@@ -37,7 +37,7 @@ impl Engine {
     fn introduction(&self, obstacle: Option<&Line>) -> String {
         let name = self.product.name;
 
-        if let Some(text) = &self.introduction {
+        if let Some(text) = &self.notice_settings.introduction {
             return match (obstacle, self.recipient()) {
                 (Some(_), _) => format!("{text} {name} will not send reports."),
                 (None, Some(recipient)) => format!("{text} {name} reports to {recipient}."),
