@@ -36,7 +36,7 @@ use crate::dashboard::query::departures::Departures;
 use crate::dashboard::query::departures::cache::{DeparturesCache, Progress};
 use crate::dashboard::query::overview_history::OverviewHistory;
 use crate::dashboard::query::segment::comparison::Comparison;
-use crate::dashboard::query::totals::versions::version_path;
+use crate::dashboard::query::versions::version_path;
 use crate::dashboard::url_parameters::FieldTable;
 use crate::filter::{MIXED, RELEASE, counted_field};
 use crate::policy::PUBLIC_MINIMUM;

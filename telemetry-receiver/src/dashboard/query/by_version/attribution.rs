@@ -8,7 +8,7 @@ use croaring::Bitmap;
 use super::Attribution;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
-use crate::dashboard::query::totals::versions::{rows, version_path};
+use crate::dashboard::query::versions::{rows, version_path};
 use crate::policy::ACTIVE_DAYS;
 use crate::store::sets::{ALL, FIRST, OLDEST, persistent, union};
 use crate::values::version::compare_ignoring_commit;

@@ -82,7 +82,7 @@ use self::reports::ReportDay;
 use self::sample::Sample;
 use self::tally::{TalliedDay, Tally};
 use super::counters::measure::Measure;
-use super::totals::versions::version_path;
+use super::versions::version_path;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;

@@ -11,7 +11,7 @@
 
 use super::pairs::Report;
 use crate::dashboard::query::counters::rates::{Quotient, is_outlier};
-use crate::dashboard::query::totals::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, MIN_GAP_BUCKETS};
+use crate::dashboard::query::totals::outliers::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, MIN_GAP_BUCKETS};
 
 /// Fewer outliers than this are treated as coincidence rather than a regression.
 const MIN_VICTIMS: usize = 3;

@@ -2,7 +2,7 @@
 
 use super::{Averages, MIN_COMPARED_REPORTS, MIN_INSTALLATIONS};
 use crate::dashboard::query::counters::rates::Quotient;
-use crate::dashboard::query::totals::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS};
+use crate::dashboard::query::totals::outliers::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS};
 
 /// A pair of a rate weighs at most this share of its day's denominators, without those of the largest installations.
 const MAX_WEIGHT: f64 = 0.05;

@@ -42,7 +42,7 @@ pub(crate) struct Denominator {
 pub(in crate::dashboard::query) struct UsableDays {
     pub(in crate::dashboard::query) known: KnownDays,
     /// The first day after all those on which the counter was a gauge. It then kept only each day's last report.
-    pub(in crate::dashboard::query) first_complete: Day,
+    pub(in crate::dashboard::query) first_as_counter: Day,
 }
 
 impl Measure {
@@ -78,7 +78,7 @@ impl Measure {
     /// Returns the first day that can be compared, if the counter or its denominator was a gauge during the period. Its
     /// days as a gauge are too low, which would be blamed on the next release.
     pub(crate) fn late_start(&self, query: &Query<'_>) -> Option<Day> {
-        let first = self.rate_days().first_complete;
+        let first = self.rate_days().first_as_counter;
         (first > query.url.period.first_day(query.timeline.last).max(Day::EPOCH)).then_some(first)
     }
 
@@ -126,12 +126,12 @@ impl Measure {
 impl UsableDays {
     /// Returns the days in a range that can be compared with each other, oldest first.
     pub(in crate::dashboard::query) fn comparable(&self, days: RangeInclusive<Day>) -> Vec<KnownDay> {
-        self.known.among(self.first_complete.max(*days.start())..=*days.end())
+        self.known.among(self.first_as_counter.max(*days.start())..=*days.end())
     }
 
     /// Returns whether the counter was no gauge in the week that ends on `last`.
     pub(super) fn has_all_values(&self, last: Day) -> bool {
-        last - WEEK + 1 >= self.first_complete
+        last - WEEK + 1 >= self.first_as_counter
     }
 
     /// Returns whether every day of the week that ends on `last` has the counter's sets.
@@ -140,20 +140,20 @@ impl UsableDays {
     }
 
     async fn read(query: &Query<'_>, field: &Field) -> sqlx::Result<Self> {
-        let mut first_complete = Day::EPOCH;
+        let mut first_as_counter = Day::EPOCH;
         if field.is_counter()
             && let Some(last) = query.snapshot.last_day_as_gauge(field.reported_path()).await?
         {
-            first_complete = last + 1;
+            first_as_counter = last + 1;
         }
-        Ok(Self { known: query.days_of(&field.path).await?, first_complete })
+        Ok(Self { known: query.days_of(&field.path).await?, first_as_counter })
     }
 
     /// Returns the days of a rate. Values that one side has lost as a gauge would distort it, so those days are unknown.
     fn divisible_by(&self, denominator: &Self) -> Self {
-        let first_complete = self.first_complete.max(denominator.first_complete);
-        let mut known = self.known.since(first_complete);
+        let first_as_counter = self.first_as_counter.max(denominator.first_as_counter);
+        let mut known = self.known.since(first_as_counter);
         known.intersect(&denominator.known);
-        Self { known, first_complete }
+        Self { known, first_as_counter }
     }
 }

@@ -12,7 +12,7 @@ use crate::catalogue::field::Field;
 use crate::catalogue::rates::MissingCounter;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
-use crate::dashboard::query::totals::versions::{rows, sort_key, version_path};
+use crate::dashboard::query::versions::{rows, sort_key, version_path};
 use crate::store::sets::{ALL, OLDEST, REPORTS, Sets, persistent, union};
 use crate::values::day::WEEK;
 use crate::values::fields::ANY;

@@ -19,9 +19,8 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::{KnownDay, week_until};
 use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::totals::coverage::CoverageChange;
-use crate::dashboard::query::totals::{
-    EarlierOutliers, INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, OutlierGroup, Outliers, Summands, Total,
-};
+use crate::dashboard::query::totals::outliers::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, PeakGroup};
+use crate::dashboard::query::totals::{EarlierOutliers, OutlierGroup, Summands, Total};
 use crate::store::sets::{ACTIVE, ALL, ONE_DAY, persistent};
 use crate::values::day::Day;
 
@@ -227,7 +226,7 @@ impl<'a> CounterWeek<'a> {
     }
 
     /// Returns each group of outliers among the selected installations, with its average daily sum.
-    async fn outliers(&mut self, reporting: u64) -> sqlx::Result<Vec<(Outliers, f64)>> {
+    async fn outliers(&mut self, reporting: u64) -> sqlx::Result<Vec<(PeakGroup, f64)>> {
         let mut summed = Vec::new();
         for (senders, day) in &mut self.days {
             summed.push((day.without_overflows(&senders.selected), day.ranges().await?));
@@ -235,7 +234,7 @@ impl<'a> CounterWeek<'a> {
         let summands: Vec<_> = summed.iter().map(|(installations, sets)| Summands { sets, installations }).collect();
 
         let mut outliers = Vec::new();
-        for members in Outliers::find(self.counter, &summands, reporting) {
+        for members in PeakGroup::find(self.counter, &summands, reporting) {
             let mut sum = 0.0;
             for (senders, day) in &mut self.days {
                 let of_day = members.on_day(self.counter, day.ranges().await?) & &senders.selected;

@@ -16,7 +16,7 @@ use crate::dashboard::query::breakdown::card_fields;
 use crate::dashboard::query::known_days::FALL_DAYS;
 use crate::dashboard::query::segment::groups::{self, MIN_INSTALLATIONS};
 use crate::dashboard::query::segment::levels::Levels;
-use crate::dashboard::query::totals::versions::version_path;
+use crate::dashboard::query::versions::version_path;
 use crate::filter::{Condition, RELEASE, Selection, VERSION, WeekFilter, shown_path};
 use crate::store::sets::{NODES, Sets};
 use crate::values::fields::ANY;
