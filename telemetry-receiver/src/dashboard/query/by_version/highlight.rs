@@ -68,8 +68,10 @@ pub(super) fn is_clear_change(factor: f64, control: Option<Averages>, difference
     !unchanged.contains(&factor) && differences.is_significant()
 }
 
-pub(super) fn is_unchanged_or_lower(upgrade: Averages) -> bool {
-    upgrade.factor().is_some_and(|factor| factor < TURNING_FACTOR)
+/// Returns whether some upgraders had no rise worth a turning point, even if a holiday lowered the control group.
+pub(super) fn is_unharmed(upgrade: Averages, control: Option<Averages>) -> bool {
+    let control = control.and_then(Averages::factor).unwrap_or(1.0);
+    upgrade.factor().is_some_and(|factor| factor < TURNING_FACTOR * control.min(1.0))
 }
 
 /// Returns whether a highlight's `rise` is undone by `later` changes. Both are factors.

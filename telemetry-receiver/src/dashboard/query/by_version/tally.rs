@@ -66,8 +66,10 @@ impl<'a> Tally<'a> {
             Rises::None
         } else if query.catalogue.shares_display_name(field) {
             Rises::ExceptFromZero
-        } else {
+        } else if field.is_counter() {
             Rises::All
+        } else {
+            Rises::ExceptAfterReset
         };
 
         Self {

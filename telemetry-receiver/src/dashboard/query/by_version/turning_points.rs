@@ -13,10 +13,13 @@
 //! If those upgrades are too few for a figure, the turning point before is tried, and at last all upgrades.
 
 use super::Averages;
-use super::highlight::{is_clear_change, is_highlighted, is_unchanged_or_lower, is_undone};
+use super::highlight::{is_clear_change, is_highlighted, is_undone, is_unharmed};
 use super::upgrades::UpgradesByOrigin;
 use crate::values::day::Day;
 use crate::values::version::is_prerelease;
+
+/// Stands for the factor of a rise from 0, and its inverse for that of a fall to 0, so that levels stay comparable.
+const MAX_FACTOR: f64 = 1e6;
 
 /// What is known about the upgrades to one version.
 pub(super) struct Evidence<'a> {
@@ -33,6 +36,9 @@ pub(super) enum Rises {
     All,
     /// A label that was renamed rises from 0 without any change in usage.
     ExceptFromZero,
+    /// An upgrade resets a gauge such as the uptime. A hotfix is then compared with freshly restarted installations, and
+    /// seems to raise it. But it stays below its old level, and falls for the upgraders as a whole.
+    ExceptAfterReset,
     None,
 }
 
@@ -44,14 +50,22 @@ pub(super) struct Effect {
     pub(super) fixed_in: Option<usize>,
 }
 
+/// A version that clearly changed the field.
+#[derive(Clone, Copy)]
+struct TurningPoint<'e> {
+    version: &'e Evidence<'e>,
+    /// The field's value as a multiple of that before all turning points. A release and its candidate or its backport
+    /// are compared with the same version, so multiplying all factors would count their change twice.
+    level: f64,
+}
+
 /// A highlight that no version has fixed so far.
-struct OpenHighlight<'a> {
+struct OpenHighlight<'e> {
     index: usize,
+    point: TurningPoint<'e>,
     /// The oldest version that it was compared with, or `None` for all.
-    since: Option<&'a str>,
+    since: Option<&'e str>,
     rise: f64,
-    /// The product of the later turning points' factors.
-    later: f64,
 }
 
 /// Returns the effect of each of these versions, which must be ordered from the oldest to the newest.
@@ -61,62 +75,74 @@ pub(super) fn effects(versions: &[Evidence<'_>]) -> Vec<Effect> {
     let mut open = Vec::<OpenHighlight<'_>>::new();
 
     for (index, version) in versions.iter().enumerate() {
-        let since = version.oldest_comparable(&turning_points);
+        let inherited = version.inherited(&turning_points);
+        let since = inherited.map(|point| point.version.sort_key);
         let upgrades = version.upgrades.between(since, None);
         let upgrade = upgrades.sums.averages();
 
+        let factor = upgrade.and_then(Averages::factor).unwrap_or(1.0);
+        let level = inherited.map_or(1.0, |point| point.level) * factor.clamp(1.0 / MAX_FACTOR, MAX_FACTOR);
+        let point = TurningPoint { version, level };
+
         let is_highlighted = upgrade.is_some_and(|upgrade| {
-            version.highlighted_rises.include(upgrade)
-                && is_highlighted(upgrade, version.control, &upgrades.differences)
+            is_highlighted(upgrade, version.control, &upgrades.differences) && version.may_highlight(upgrade, level)
         });
         effects.push(Effect { upgrade, is_highlighted, fixed_in: None });
 
-        let factor = upgrade.and_then(Averages::factor).unwrap_or(1.0);
-        if is_highlighted || is_clear_change(factor, version.control, &upgrades.differences) {
-            turning_points.push(version);
-            for highlight in &mut open {
-                // A fall to 0 undoes even a rise from 0, whose factor is infinite.
-                highlight.later = if factor == 0.0 { 0.0 } else { highlight.later * factor };
-            }
-        }
-
-        for fixed in open.extract_if(.., |highlight| highlight.is_fixed_by(version, versions)) {
+        let is_turning_point = is_highlighted || is_clear_change(factor, version.control, &upgrades.differences);
+        let level_after_fall = (is_turning_point && factor < 1.0).then_some(level);
+        for fixed in open.extract_if(.., |highlight| highlight.is_fixed_by(version, level_after_fall)) {
             effects[fixed.index].fixed_in = Some(index);
         }
+
+        if is_turning_point {
+            turning_points.push(point);
+        }
         if is_highlighted {
-            open.push(OpenHighlight { index, since, rise: factor, later: 1.0 });
+            open.push(OpenHighlight { index, point, since, rise: factor });
         }
     }
     effects
 }
 
-impl<'a> Evidence<'a> {
+impl Evidence<'_> {
     /// Returns the newest of the earlier `turning_points` since which enough installations have upgraded to this version.
-    fn oldest_comparable(&self, turning_points: &[&Self]) -> Option<&'a str> {
-        // Few run a prerelease, and a hotfix on an old branch can be younger than this version. It inherited neither.
-        let is_inherited = |point: &&&Self| !is_prerelease(point.sort_key) && point.first_report <= self.first_report;
-
-        let mut inherited = turning_points.iter().rev().filter(is_inherited).map(|point| point.sort_key);
-        inherited.find(|since| self.upgrades.between(Some(since), None).sums.averages().is_some())
+    fn inherited<'e>(&self, turning_points: &[TurningPoint<'e>]) -> Option<TurningPoint<'e>> {
+        turning_points.iter().copied().rfind(|TurningPoint { version, .. }| {
+            // Few run a prerelease, and a hotfix on an old branch can be younger than this version. It inherited neither.
+            let is_ancestor = !is_prerelease(version.sort_key) && version.first_report <= self.first_report;
+            is_ancestor && self.upgrades.between(Some(version.sort_key), None).sums.averages().is_some()
+        })
     }
-}
 
-impl Rises {
-    fn include(self, upgrade: Averages) -> bool {
-        match self {
-            Self::All => true,
-            Self::ExceptFromZero => upgrade.before != 0.0,
-            Self::None => false,
+    /// Returns whether a rise to this [level](TurningPoint::level) can be a regression.
+    fn may_highlight(&self, upgrade: Averages, level: f64) -> bool {
+        match self.highlighted_rises {
+            Rises::All => true,
+            Rises::ExceptFromZero => upgrade.before != 0.0,
+            Rises::ExceptAfterReset => {
+                let of_all_upgrades = self.upgrades.between(None, None).sums.averages();
+                level >= 1.0 || of_all_upgrades.and_then(Averages::factor) >= Some(1.0)
+            }
+            Rises::None => false,
         }
     }
 }
 
 impl OpenHighlight<'_> {
-    fn is_fixed_by(&self, version: &Evidence<'_>, all: &[Evidence<'_>]) -> bool {
+    /// `level_after_fall` is the version's level, if it clearly lowered the field.
+    fn is_fixed_by(&self, version: &Evidence<'_>, level_after_fall: Option<f64>) -> bool {
+        // The next major version doesn't fix a hotfix that was released after it.
+        let TurningPoint { version: bad, level: bad_level } = self.point;
+        if version.first_report < bad.first_report {
+            return false;
+        }
+
         // If a release is withdrawn, everyone rolls back and no upgrade shows the fix. But those who skipped it are
         // unharmed. They must come from the state that it inherited, or an earlier fix would pass for this one.
-        let skipped = version.upgrades.between(self.since, Some(all[self.index].sort_key));
-        is_undone(self.rise, self.later) || skipped.sums.averages().is_some_and(is_unchanged_or_lower)
+        let skipped = version.upgrades.between(self.since, Some(bad.sort_key)).sums.averages();
+        level_after_fall.is_some_and(|level| is_undone(self.rise, level / bad_level))
+            || skipped.is_some_and(|skipped| is_unharmed(skipped, version.control))
     }
 }
 
@@ -134,6 +160,11 @@ mod tests {
 
     /// Describes each version's effect, such as `×4 highlighted, fixed in 2.1`.
     fn describe(releases: &[Release]) -> Vec<String> {
+        describe_with(releases, Rises::All, None)
+    }
+
+    /// `control` is the factor of the newest release's control group.
+    fn describe_with(releases: &[Release], highlighted_rises: Rises, control: Option<f64>) -> Vec<String> {
         let upgrades_from = |&(origin, installations, before, after): &(&str, u32, f64, f64)| {
             let mut upgrades = Upgrades::default();
             for installation in 0..installations {
@@ -150,8 +181,10 @@ mod tests {
             first_report: Day(*day),
             upgrades: UpgradesByOrigin::new(upgrades),
             control: None,
-            highlighted_rises: Rises::All,
+            highlighted_rises,
         });
+        let mut evidence: Vec<_> = evidence.collect();
+        evidence.last_mut().unwrap().control = control.map(|after| Averages { before: 1.0, after, has_figures: true });
 
         let describe = |effect: Effect| {
             let factor =
@@ -160,7 +193,7 @@ mod tests {
             let fix = effect.fixed_in.map(|index| format!(", fixed in {}", releases[index].0));
             format!("{factor}{highlight}{}", fix.unwrap_or_default())
         };
-        effects(&evidence.collect::<Vec<_>>()).into_iter().map(describe).collect()
+        effects(&evidence).into_iter().map(describe).collect()
     }
 
     const BAD: Release = ("2.0", 1, &[("1.0", 50, 1.0, 4.0)]);
@@ -217,14 +250,65 @@ mod tests {
     }
 
     #[test]
-    fn fall_to_0_fixes_every_earlier_rise() {
-        let from_0: Release = ("2.1", 2, &[("2.0", 50, 0.0, 9.0)]);
-        let to_0: Release = ("2.2", 3, &[("2.1", 50, 9.0, 0.0)]);
+    fn fall_to_0_is_a_fix_and_so_is_that_of_the_next_rise_from_0() {
+        let to_0: Release = ("2.1", 2, &[("2.0", 50, 4.0, 0.0)]);
+        let from_0: Release = ("2.2", 3, &[("2.1", 50, 0.0, 8.0)]);
+        let fix: Release = ("2.3", 4, &[("2.2", 50, 8.0, 1.0)]);
 
-        assert_eq!(
-            describe(&[BAD, from_0, to_0]),
-            ["×4 highlighted, fixed in 2.2", "×inf highlighted, fixed in 2.2", "×0"]
-        );
+        let expected = ["×4 highlighted, fixed in 2.1", "×0", "×inf highlighted, fixed in 2.3", "×0.125"];
+        assert_eq!(describe(&[BAD, to_0, from_0, fix]), expected);
+    }
+
+    #[test]
+    fn partial_fix_and_its_candidate_or_backport_count_once() {
+        let release: Release = ("2.1", 3, &[("2.0", 50, 4.0, 2.0)]);
+
+        for (name, day) in [("2.1-rc.1", 2), ("2.0.1", 4)] {
+            let twin: Release = (name, day, &[("2.0", 50, 4.0, 2.0)]);
+            assert_eq!(describe(&[BAD, twin, release])[0], "×4 highlighted");
+        }
+    }
+
+    #[test]
+    fn fix_of_a_release_also_fixes_its_candidate() {
+        let candidate: Release = ("2.0-rc.1", 0, &[("1.0", 50, 1.0, 4.0)]);
+        let fix: Release = ("2.1", 2, &[("2.0", 50, 4.0, 1.0)]);
+
+        assert_eq!(describe(&[candidate, BAD, fix])[..2], ["×4 highlighted, fixed in 2.1"; 2]);
+    }
+
+    #[test]
+    fn hotfix_is_not_fixed_by_an_earlier_release() {
+        let hotfix: Release = ("1.0.1", 9, &[("1.0", 50, 1.0, 4.0)]);
+        let release: Release = ("2.0", 2, &[("1.0", 50, 1.0, 1.0)]);
+
+        assert_eq!(describe(&[hotfix, release])[0], "×4 highlighted");
+    }
+
+    #[test]
+    fn holiday_does_not_pass_for_a_fix() {
+        let next: Release = ("2.1", 2, &[("1.0", 50, 1.0, 1.0), ("2.0", 50, 4.0, 1.0)]);
+
+        assert_eq!(describe_with(&[BAD, next], Rises::All, Some(0.25))[0], "×4 highlighted");
+    }
+
+    #[test]
+    fn uptime_is_not_highlighted_after_a_quick_hotfix() {
+        let release: Release = ("2.0", 1, &[("1.0", 50, 32.0, 2.0)]);
+        let hotfix: Release = ("2.0.1", 2, &[("1.0", 50, 32.0, 4.0), ("2.0", 50, 2.0, 4.0)]);
+
+        assert_eq!(describe_with(&[release, hotfix], Rises::ExceptAfterReset, None)[1], "×2");
+    }
+
+    #[test]
+    fn gauge_is_highlighted_after_a_fix_or_an_improvement() {
+        let fix: Release = ("2.1", 2, &[("2.0", 50, 4.0, 1.0)]);
+        let bad_again: Release = ("2.2", 3, &[("2.0", 500, 4.0, 2.0), ("2.1", 50, 1.0, 2.0)]);
+        assert_eq!(describe_with(&[BAD, fix, bad_again], Rises::ExceptAfterReset, None)[2], "×2 highlighted");
+
+        let smaller: Release = ("2.0", 1, &[("1.0", 50, 4.0, 1.0)]);
+        let larger: Release = ("2.1", 2, &[("1.0", 10, 4.0, 2.0), ("2.0", 50, 1.0, 2.0)]);
+        assert_eq!(describe_with(&[smaller, larger], Rises::ExceptAfterReset, None)[1], "×2 highlighted");
     }
 
     #[test]
