@@ -633,6 +633,13 @@ fn fix_of_a_share_keeps_the_highlight_of_a_label_that_had_not_fallen() {
 }
 
 #[test]
+fn fix_of_two_regressions_of_a_share_is_not_highlighted() {
+    let lines = four_releases(&[searches(90, 10), searches(50, 50), searches(20, 80), searches(90, 10)]);
+
+    assert_eq!(with_lines(&fields(), &[], lines).page("/").texts(".highlights b"), ["Shop › Searches (slow)"; 2]);
+}
+
+#[test]
 fn regression_beyond_the_speed_up_that_it_undoes_is_highlighted() {
     let lines = four_releases(&[searches(50, 50), searches(80, 20), searches(5, 95), searches(5, 95)]);
 

@@ -59,8 +59,8 @@ fn find(labels: &[&ByVersion]) -> Vec<BTreeSet<String>> {
             continue;
         }
         for (table, recoveries) in labels.iter().zip(&mut recoveries) {
-            let fixing = table.versions.iter().find(|row| row.sort_key == fix.sort_key);
-            if fixing.zip(table.row_like(version)).is_some_and(|(fixing, fixed)| recovers(fixing, fixed)) {
+            let Some(index) = table.versions.iter().position(|row| row.sort_key == fix.sort_key) else { continue };
+            if starts_of_fall(table, index).any(|start| start.sort_key == version.sort_key) {
                 recoveries.insert(fix.sort_key.clone());
             }
         }
@@ -68,15 +68,21 @@ fn find(labels: &[&ByVersion]) -> Vec<BTreeSet<String>> {
     recoveries
 }
 
-/// Returns whether any of a table's highlights could be a recovery. The newest version is its first row.
 fn may_have_recovery(table: &ByVersion) -> bool {
-    let mut highlighted = table.versions.iter().enumerate().filter(|(_, version)| version.is_highlighted);
-    highlighted.any(|(index, version)| table.versions[index + 1..].iter().any(|older| recovers(version, older)))
+    let mut rows = table.versions.iter().enumerate();
+    rows.any(|(index, version)| version.is_highlighted && starts_of_fall(table, index).next().is_some())
 }
 
-/// Returns whether a share's fall in an `older` version explains its rise. Any regression lowers all other shares a
-/// little, which is no excuse for tripling one.
-fn recovers(version: &Version, older: &Version) -> bool {
-    let [rise, fall] = [version, older].map(|row| row.upgrade.and_then(Averages::factor));
-    rise.zip(fall).is_some_and(|(rise, fall)| is_undone(rise, fall))
+/// Iterates over the older versions from which on a share has fallen enough to explain its rise in the row at `index`.
+/// Any regression lowers all other shares a little, which is no excuse for tripling one.
+fn starts_of_fall(table: &ByVersion, index: usize) -> impl Iterator<Item = &Version> {
+    let factor = |version: &Version| version.upgrade.and_then(Averages::factor).unwrap_or(1.0);
+    let rise = factor(&table.versions[index]);
+
+    // The newest version is the first row.
+    let falls = table.versions[index + 1..].iter().scan(1.0, move |fall, older| {
+        *fall *= factor(older);
+        Some((older, *fall))
+    });
+    falls.filter(move |(_, fall)| is_undone(rise, *fall)).map(|(older, _)| older)
 }
