@@ -138,7 +138,7 @@ fn page_and_overview_show_the_rate_of_the_last_seven_days() {
     assert_eq!(page.figure("Rate"), "4.5% | from 2.5% on 7 Dec | of orders in the last 7 days");
     assert_contains(&page.tooltips()[0], "Rate: 2.5%");
     assert_eq!(receiver.page("/").texts(".rates tbody td")[1..5], ["4.5% of orders", "2.5%", "30 100%", "90"]);
-    assert_contains(&page.figure("Daily total"), "90 | total 0% since 7 Dec");
+    assert_contains(&page.figure("Daily total"), "90 | from 90 on 7 Dec");
 }
 
 #[test]

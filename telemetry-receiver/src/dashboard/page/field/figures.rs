@@ -74,9 +74,15 @@ fn total_figure(context: &Context<'_>, details: &Details<'_>) -> Option<Figure> 
     if let Some(compared) = context.compared_total(total) {
         figure.beside = match context.comparison.baseline {
             Baseline::Start(start, _) => {
-                // Beside a rate, a bare "+35%" would be read as the rate's change.
-                let subject = if context.counters.rate(field).is_some() { "total " } else { "" };
-                format!("{subject}{compared} since {}", short_day(total.baseline_day.unwrap_or(start)))
+                let day = short_day(total.baseline_day.unwrap_or(start));
+                match total.baseline {
+                    // Beside a rate, "+35%" would be read as the rate's change.
+                    Some(baseline) if context.counters.rate(field).is_some() => {
+                        let estimate = if total.is_baseline_estimated { "≈\u{a0}" } else { "" };
+                        format!("from {estimate}{} on {day}", Unit::of(field).amount(baseline, TOTAL_DIGITS))
+                    }
+                    _ => format!("{compared} since {day}"),
+                }
             }
             Baseline::All | Baseline::Nothing => format!("{compared} of the overall total"),
         };

@@ -183,7 +183,9 @@ impl Pages<'_> {
 
         let week = self.last - 6..=self.last;
         assert!(self.has_all_sets(week.clone()), "{total:?} is of a part of a week");
-        if let Some((_, date)) = total.text.split_once(" since ") {
+        if let Some((_, date)) =
+            total.text.split_once(" since ").or_else(|| total.text.split_once(" from ")?.1.split_once(" on "))
+        {
             let overview = self.visitor.page(&format!("/?{query}")).await;
             let start = self.parse_day(&overview.find_figure("Active on ").unwrap().text);
             let baseline = self.baseline_day(counter, first, start).expect(&total.text);
