@@ -36,6 +36,9 @@ fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     let (receiver, _) = with_fleet(&fleet, &["--product", "Simulated KurrentDB"]);
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
+    // This waits for the highlights and the departures.
+    receiver.get("/");
+
     let url = format!("http://{}/", receiver.dashboard);
     let filtered = format!("{url}?environment.isKubernetes=true&version=..25.9");
     let field = format!("{url}fields/environment.os?environment.isKubernetes=true&vs=start");
