@@ -90,9 +90,10 @@ fn other_tables_are_downloaded_unrounded_and_leave_unknown_numbers_empty() {
 
     let by_version = [
         "version,installations,after_upgrading_percent,without_upgrading_percent,average,days_with_any,\
-         days_with_any_percent,group,group_after_upgrading_percent,others_after_upgrading_percent",
-        r#""2.0.0",24,200,0.356087801284,8.59090909091,126,95.4545454545,,,"#,
-        r#""1.0.0",60,,,2.80158159597,1323,95.1114306254,,,"#,
+         days_with_any_percent,group,group_after_upgrading_percent,others_after_upgrading_percent,fixed_in,highlighted,\
+         group_installations",
+        r#""2.0.0",24,200,0.356087801284,8.59090909091,126,95.4545454545,,,,,true,"#,
+        r#""1.0.0",60,,,2.80158159597,1323,95.1114306254,,,,,false,"#,
     ];
     assert_eq!(csv(&receiver, "shop.sales", "table=by-version"), by_version);
 
