@@ -153,6 +153,23 @@ fn card_says_if_too_few_left_or_days_have_expired() {
 }
 
 #[test]
+fn outage_at_the_end_of_the_period_is_no_departure() {
+    // The weekly reporters have missed two reports, and have yet to send their next. The first ten left long before.
+    let reports_on = |number: u128, days_ago: u64| match number {
+        ..=10 => days_ago >= 36,
+        11..=20 => days_ago % 7 == 5,
+        _ => true,
+    };
+    let days = (1..=50).filter(|days_ago| !(3..=12).contains(days_ago));
+    let reports = days.flat_map(|days_ago| (1..=25).map(move |number| (number, days_ago)));
+    let lines = reports.filter(|(number, days_ago)| reports_on(*number, *days_ago));
+    let lines = lines.map(|(number, days_ago)| shop_line(number, days_ago, "1.0.0", json!({})));
+
+    let receiver = with_lines(&json!([{ "path": "shop.mail", "type": "flag" }]), &[], lines);
+    assert_eq!(receiver.get("/api/v1/departures.json").json()[0]["left"], 10);
+}
+
+#[test]
 fn public_dashboard_has_no_departures() {
     let receiver = without_mail(&["--public"]);
 

@@ -22,7 +22,7 @@ use self::reports::{ReportDay, Reports};
 use super::Query;
 use super::segment::Segment;
 use super::segment::derived::size_field;
-use super::timeline::Counted;
+use super::timeline::{Counted, Timeline};
 use super::weekdays::Weekdays;
 use crate::dashboard::audience::Audience;
 use crate::filter::{GONE, LARGEST, NEWCOMERS, Selection};
@@ -220,7 +220,17 @@ fn counted_days(query: &Query<'_>) -> RangeInclusive<Day> {
     let is_after_expired = !query.days.are_known(Day::EPOCH..=first_known);
     let first = if is_after_expired { earliest_day(query).max(first_known + WEEK) } else { earliest_day(query) };
 
-    first..=last - SILENT_DAYS - 1
+    // Nobody can be heard during an outage, so its days are no silence.
+    let silent_days = query.timeline.first.through(last).rev().filter(|day| !is_in_outage(&query.timeline, *day));
+    let mut counted = silent_days.skip(SILENT_DAYS as usize + 1);
+    first..=counted.next().unwrap_or(first - 1)
+}
+
+/// Returns whether a day is one of at least seven without any report. A shorter gap costs a weekly reporter only one
+/// report, and is normal for a fleet that reports on one weekday.
+fn is_in_outage(timeline: &Timeline, day: Day) -> bool {
+    let is_silent_week = |first: Day| first.through(first + WEEK - 1).all(|day| !timeline.has_reports(day));
+    (day - WEEK + 1).through(day).any(is_silent_week)
 }
 
 /// Returns the first day that counts if none has expired. Those who are "Gone" may have left a week before the period.
