@@ -202,6 +202,11 @@ fn filters_that_depend_on_the_outcome_have_neither_departures_nor_growth() {
 
     let page = receiver.page("/?_gone=true&_ever=shop.mail:true");
     assert_contains(&page.text(), "only installations that are still active, so none of them is gone");
+    assert!(!page.text().contains("no growth figures"));
+
+    let total = |filter| receiver.page(&format!("/fields/shop.users?{filter}&vs=start")).figure("Total");
+    assert_contains(&total("shop.mail=true"), " since ");
+    assert!(!total("_ever=shop.mail:true").contains(" since "));
 }
 
 #[test]

@@ -13,6 +13,9 @@ use crate::filter::counted_field;
 use crate::store::sets::{NODES, REPORTS};
 use crate::values::day::Day;
 
+const NO_GROWTH: &str =
+    "A filter on past values selects only installations that are still active, so there are no growth figures.";
+
 #[derive(Clone, Debug)]
 pub(crate) struct Headline {
     pub(crate) installations: Figure,
@@ -33,9 +36,9 @@ impl Headline {
         // Those who have gone are missing from the start too, so the selection could only seem to grow.
         if context.query.url.selection.is_by_history() {
             at_start = None;
-            footnote = Some(
-                "A filter on past values selects only installations that are still active, so there are no growth figures.",
-            );
+            if !context.query.url.selects_gone() {
+                footnote = Some(NO_GROWTH);
+            }
         }
 
         let mut figures = Vec::new();
