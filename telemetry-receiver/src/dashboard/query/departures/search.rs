@@ -5,6 +5,7 @@
 //! 2. The candidates are read as their filtered pages read them, clearest first. Each must be [`INDEPENDENT`] of those
 //!    listed so far, so that containers, Kubernetes and Linux are one finding.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::comparison::{Comparison, Tally, Threshold};
@@ -29,6 +30,9 @@ const LISTED: Threshold = Threshold { left: MIN_INSTALLATIONS, standard_errors: 
 const INDEPENDENT: Threshold = Threshold { standard_errors: 3.0, factor: 1.5, ..LISTED };
 
 const MAX_GROUPS: usize = 5;
+
+/// How many series are tried together with all older ones. Each try reads all series, and senders can invent them.
+const MAX_SERIES_LIMITS: usize = 50;
 
 struct Candidate {
     filter: Selection,
@@ -97,12 +101,14 @@ async fn version_candidates(query: &Query<'_>, reports: &Reports) -> sqlx::Resul
         filter.map(|filter| filter.conditions().to_vec()).unwrap_or_default()
     };
 
-    let mut series: Vec<_> = tallies.values(RELEASE).into_keys().collect();
-    let versions = tallies.values(path).into_keys().filter(|version| !series.contains(version));
-    let names = versions.chain(series.iter().copied());
+    let days_by_series = tallies.values(RELEASE);
+    let versions = tallies.values(path).into_keys().filter(|version| !days_by_series.contains_key(version));
+    let names = versions.chain(days_by_series.keys().copied());
     let mut candidates: Vec<_> = names.filter_map(|name| tallies.best(query, conditions(name))).collect();
 
-    series.retain(|name| name.starts_with(is_digit));
+    let mut series: Vec<_> = days_by_series.keys().copied().filter(|name| name.starts_with(is_digit)).collect();
+    series.sort_by_key(|name| Reverse(days_by_series[name]));
+    series.truncate(MAX_SERIES_LIMITS);
     series.sort_by(|one, other| compare_versions(one, other));
     if let [_oldest, between @ .., _newest] = &series[..] {
         let with_older = between.iter().flat_map(|name| conditions(&format!("..{name}")));
