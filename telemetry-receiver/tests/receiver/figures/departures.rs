@@ -149,7 +149,20 @@ fn card_says_if_too_few_left_or_days_have_expired() {
     assert_contains(&card(&receiver, "/"), "Earlier days have expired.");
 
     expire(&mut receiver, 10);
-    assert_contains(&card(&receiver, "/"), "It is too early to tell");
+    assert_contains(&card(&receiver, "/"), "Too many days have expired");
+}
+
+#[test]
+fn card_says_if_it_is_too_early_for_the_fleet_or_for_the_filter() {
+    let fields = json!([{ "path": "shop.mail", "type": "flag" }]);
+    let line =
+        |days_ago| shop_line(1, days_ago, "1.0.0", if days_ago < 9 { json!({ "mail": true }) } else { json!({}) });
+
+    let young = with_lines(&fields, &[], (1..=20).map(line));
+    assert_contains(&card(&young, "/"), "It is too early to tell");
+
+    let older = with_lines(&fields, &[], (1..=30).map(line));
+    assert_contains(&card(&older, "/?shop.mail=true"), "the filter's values aren't known that far back");
 }
 
 #[test]

@@ -21,10 +21,7 @@ pub(super) fn card(context: &Context<'_>, progress: &Progress) -> Card {
         Progress::Failed => return with_message("Can't count the departures. See the receiver's log for the cause."),
     };
     if departures.days.is_none() {
-        return with_message(
-            "It is too early to tell. An installation has left if it reported at least weekly, and has then been silent \
-             for over two weeks.",
-        );
+        return with_message(why_no_days(departures));
     }
 
     let table = if context.query.url.is_filtered() {
@@ -142,6 +139,17 @@ fn active_cell(context: &Context<'_>, group: &Group) -> Cell {
     Cell::Number(Text { words: active, link: Some(Link { url, label }) })
 }
 
+fn why_no_days(departures: &Departures) -> &'static str {
+    if departures.is_filter_too_new {
+        "A departure takes over two weeks of silence, and the filter's values aren't known that far back."
+    } else if departures.has_expired_days {
+        "Too many days have expired to tell who left. That takes over three weeks of reports, so raise --retention."
+    } else {
+        "It is too early to tell. An installation has left if it reported at least weekly, and has then been silent for \
+         over two weeks."
+    }
+}
+
 fn why_no_groups(departures: &Departures) -> String {
     if departures.selection.left < MIN_FOR_SEARCH {
         format!("Fewer than {MIN_FOR_SEARCH} departures are too few to search for groups that leave more often.")
@@ -155,7 +163,8 @@ fn footnote(departures: &Departures) -> String {
     if let Some(days) = &departures.days {
         let dates = Dates::since(*days.start());
         sentences.push(format!(
-            "These installations sent their last report between {} and {}, and count with that day's values.",
+            "Those who left have been silent for over two weeks. They sent their last report between {} and {}, and count \
+             with that day's values.",
             dates.long(*days.start()),
             dates.long(*days.end())
         ));
@@ -167,6 +176,9 @@ fn footnote(departures: &Departures) -> String {
     let has_factor = departures.selection.factor.is_some() || !departures.groups.is_empty();
     if has_factor {
         sentences.push("“Expected” is how many would have left at the rate of the others.".to_owned());
+        if departures.groups.len() > 1 {
+            sentences.push("Groups can overlap.".to_owned());
+        }
         sentences.push("These are signs, not proven causes.".to_owned());
     }
     sentences.join(" ")

@@ -42,6 +42,8 @@ pub(crate) struct Departures {
     pub(crate) days: Option<RangeInclusive<Day>>,
     /// Whether the days begin later because earlier ones have expired.
     pub(crate) has_expired_days: bool,
+    /// Whether the fleet has days that count, but the filter's values are unknown on all of them.
+    pub(crate) is_filter_too_new: bool,
     /// Whether the counts with a filter, or of a group, are scaled up from some days of each week.
     pub(crate) is_sampled: bool,
     /// The departures of each week, oldest first.
@@ -134,9 +136,10 @@ impl Departures {
             (fleet, reports.totals.iter().map(|(day, tally)| (*day, tally.left as f64)).collect())
         };
 
-        let mut with_reports = reports.totals.iter().filter(|(_, tally)| tally.days > 0).map(|(day, _)| *day);
+        let with_reports: Vec<_> =
+            reports.totals.iter().filter(|(_, tally)| tally.days > 0).map(|(day, _)| day).collect();
         let is_known = |day: &Day| query.filter_days.are_known(*day..=*day);
-        let first = if with_reports.any(|day| is_known(&day)) {
+        let first = if with_reports.iter().copied().any(is_known) {
             all_days.start().through(*all_days.end()).find(is_known)
         } else {
             None
@@ -144,6 +147,7 @@ impl Departures {
         let days = first.map(|first| first..=*all_days.end());
         Ok(Self {
             weeks: days.as_ref().map(|days| weeks(days, &left_by_day)).unwrap_or_default(),
+            is_filter_too_new: days.is_none() && !with_reports.is_empty(),
             days,
             has_expired_days: *all_days.start() > earliest_day(query),
             is_sampled: sample.count() < WEEK as usize,
