@@ -497,7 +497,7 @@ fn label_that_expired_days_lack_is_zero_on_them() {
     expire(&mut receiver, 20);
 
     let figure = receiver.page(PAGE_OF_SLOW).figure("Daily total");
-    assert_eq!(figure, "30 | from ≈ 12.9 on 16 Nov | average of the last 7 days");
+    assert_eq!(figure, "30 | from ≈ 13 on 16 Nov | average of the last 7 days");
 }
 
 #[test]

@@ -162,7 +162,7 @@ fn increase_page_leads_with_one_sentence_and_folds_its_method() {
     let receiver = one_shop(&[5, 8]);
 
     let page = receiver.page(INCREASE);
-    assert_eq!(page.texts(".figures header > p"), ["How much shop.orders rose each day."]);
+    assert_eq!(page.texts(".figures header > p"), ["How much shop.orders rose each day.", "Installations with none"]);
     assert_contains(&page.texts("details.method:not([open])").concat(), "A fall or a rise from 0 counts as nothing");
     assert_eq!(receiver.page(TOTAL).texts(".method"), [""; 0]);
 }
