@@ -141,6 +141,10 @@ impl PairSums {
         }
     }
 
+    pub(super) fn earlier_events(&self) -> f64 {
+        self.before.total.events
+    }
+
     /// Returns `None` if there is too little data for reliable averages.
     pub(super) fn averages(&self) -> Option<Averages> {
         let compared_reports = self.before.reports_with_any + self.after.reports_with_any;

@@ -11,12 +11,17 @@
 //! | 2.2 | 1 | 2.0 and 2.1 | −75% | yes |
 //!
 //! If those upgrades are too few for a figure, the turning point before is tried, and at last all upgrades.
+//!
+//! To tell a fix, each version also has a *level*: the field's value as a multiple of that before all turning points. It
+//! is 4, 4 and 1 above. A turning point multiplies the level of the versions that its upgraders left. The product of all
+//! factors would count a change twice if a release and its candidate or its backport both have it.
 
 use super::Averages;
 use super::highlight::{is_clear_change, is_highlighted, is_undone, is_unharmed};
 use super::upgrades::UpgradesByOrigin;
+use crate::dashboard::query::counters::rates::Quotient;
 use crate::values::day::Day;
-use crate::values::version::is_prerelease;
+use crate::values::version::{compare_ignoring_commit, is_prerelease};
 
 /// Stands for the factor of a rise from 0, and its inverse for that of a fall to 0, so that levels stay comparable.
 const MAX_FACTOR: f64 = 1e6;
@@ -50,39 +55,31 @@ pub(super) struct Effect {
     pub(super) fixed_in: Option<usize>,
 }
 
-/// A version that clearly changed the field.
-#[derive(Clone, Copy)]
-struct TurningPoint<'e> {
-    version: &'e Evidence<'e>,
-    /// The field's value as a multiple of that before all turning points. A release and its candidate or its backport
-    /// are compared with the same version, so multiplying all factors would count their change twice.
-    level: f64,
-}
-
 /// A highlight that no version has fixed so far.
 struct OpenHighlight<'e> {
     index: usize,
-    point: TurningPoint<'e>,
+    version: &'e Evidence<'e>,
     /// The oldest version that it was compared with, or `None` for all.
     since: Option<&'e str>,
     rise: f64,
+    level: f64,
 }
 
 /// Returns the effect of each of these versions, which must be ordered from the oldest to the newest.
 pub(super) fn effects(versions: &[Evidence<'_>]) -> Vec<Effect> {
     let mut effects = Vec::<Effect>::new();
+    let mut levels = Vec::new();
     let mut turning_points = Vec::new();
     let mut open = Vec::<OpenHighlight<'_>>::new();
 
     for (index, version) in versions.iter().enumerate() {
-        let inherited = version.inherited(&turning_points);
-        let since = inherited.map(|point| point.version.sort_key);
+        let since = version.oldest_comparable(&turning_points);
         let upgrades = version.upgrades.between(since, None);
         let upgrade = upgrades.sums.averages();
 
         let factor = upgrade.and_then(Averages::factor).unwrap_or(1.0);
-        let level = inherited.map_or(1.0, |point| point.level) * factor.clamp(1.0 / MAX_FACTOR, MAX_FACTOR);
-        let point = TurningPoint { version, level };
+        let inherited_level = version.level_of_origins(since, &levels);
+        let level = inherited_level * factor.clamp(1.0 / MAX_FACTOR, MAX_FACTOR);
 
         let is_highlighted = upgrade.is_some_and(|upgrade| {
             is_highlighted(upgrade, version.control, &upgrades.differences) && version.may_highlight(upgrade, level)
@@ -95,27 +92,45 @@ pub(super) fn effects(versions: &[Evidence<'_>]) -> Vec<Effect> {
             effects[fixed.index].fixed_in = Some(index);
         }
 
+        levels.push((version.sort_key, if is_turning_point { level } else { inherited_level }));
         if is_turning_point {
-            turning_points.push(point);
+            turning_points.push(version);
         }
         if is_highlighted {
-            open.push(OpenHighlight { index, point, since, rise: factor });
+            open.push(OpenHighlight { index, version, since, rise: factor, level });
         }
     }
     effects
 }
 
-impl Evidence<'_> {
+impl<'a> Evidence<'a> {
     /// Returns the newest of the earlier `turning_points` since which enough installations have upgraded to this version.
-    fn inherited<'e>(&self, turning_points: &[TurningPoint<'e>]) -> Option<TurningPoint<'e>> {
-        turning_points.iter().copied().rfind(|TurningPoint { version, .. }| {
-            // Few run a prerelease, and a hotfix on an old branch can be younger than this version. It inherited neither.
-            let is_ancestor = !is_prerelease(version.sort_key) && version.first_report <= self.first_report;
-            is_ancestor && self.upgrades.between(Some(version.sort_key), None).sums.averages().is_some()
-        })
+    fn oldest_comparable(&self, turning_points: &[&Self]) -> Option<&'a str> {
+        // Few run a prerelease, and a hotfix on an old branch can be younger than this version. It inherited neither.
+        let is_inherited = |point: &&&Self| !is_prerelease(point.sort_key) && point.first_report <= self.first_report;
+
+        let mut inherited = turning_points.iter().rev().filter(is_inherited).map(|point| point.sort_key);
+        inherited.find(|since| self.upgrades.between(Some(since), None).sums.averages().is_some())
     }
 
-    /// Returns whether a rise to this [level](TurningPoint::level) can be a regression.
+    /// Returns the level from which the upgrades `since` a version started. `levels` has those of all older versions.
+    fn level_of_origins(&self, since: Option<&str>, levels: &[(&str, f64)]) -> f64 {
+        // A version without a row has the level of the one before it.
+        let level_of = |origin: &str| {
+            let up_to_origin = levels.partition_point(|(version, _)| compare_ignoring_commit(version, origin).is_le());
+            levels[..up_to_origin].last().map_or(1.0, |(_, level)| *level)
+        };
+
+        // These are the earlier events, and what they would have been at the level 1.
+        let mut sum = Quotient::default();
+        for (origin, upgrades) in self.upgrades.origins(since, None) {
+            let events = upgrades.sums.earlier_events().max(0.0);
+            sum += Quotient { events, denominator: events / level_of(origin) };
+        }
+        sum.rate().unwrap_or_else(|| level_of(self.sort_key))
+    }
+
+    /// Returns whether a rise to this `level` can be a regression.
     fn may_highlight(&self, upgrade: Averages, level: f64) -> bool {
         match self.highlighted_rises {
             Rises::All => true,
@@ -132,17 +147,16 @@ impl Evidence<'_> {
 impl OpenHighlight<'_> {
     /// `level_after_fall` is the version's level, if it clearly lowered the field.
     fn is_fixed_by(&self, version: &Evidence<'_>, level_after_fall: Option<f64>) -> bool {
-        // The next major version doesn't fix a hotfix that was released after it.
-        let TurningPoint { version: bad, level: bad_level } = self.point;
-        if version.first_report < bad.first_report {
-            return false;
+        if level_after_fall.is_some_and(|level| is_undone(self.rise, level / self.level)) {
+            return true;
         }
 
         // If a release is withdrawn, everyone rolls back and no upgrade shows the fix. But those who skipped it are
-        // unharmed. They must come from the state that it inherited, or an earlier fix would pass for this one.
-        let skipped = version.upgrades.between(self.since, Some(bad.sort_key)).sums.averages();
-        level_after_fall.is_some_and(|level| is_undone(self.rise, level / bad_level))
-            || skipped.is_some_and(|skipped| is_unharmed(skipped, version.control))
+        // unharmed. They must come from the state that it inherited, or an earlier fix would pass for this one. And
+        // nobody has skipped a hotfix that was released after their version.
+        let skipped = version.upgrades.between(self.since, Some(self.version.sort_key)).sums.averages();
+        version.first_report >= self.version.first_report
+            && skipped.is_some_and(|skipped| is_unharmed(skipped, version.control))
     }
 }
 
@@ -275,6 +289,29 @@ mod tests {
         let fix: Release = ("2.1", 2, &[("2.0", 50, 4.0, 1.0)]);
 
         assert_eq!(describe(&[candidate, BAD, fix])[..2], ["×4 highlighted, fixed in 2.1"; 2]);
+    }
+
+    #[test]
+    fn small_fall_after_a_bad_candidate_is_no_fix() {
+        let candidate: Release = ("2.0-rc.1", 1, &[("1.0", 50, 2.0, 8.0)]);
+        let next: Release = ("2.0-rc.2", 2, &[("2.0-rc.1", 50, 8.0, 6.0)]);
+
+        assert_eq!(describe(&[candidate, next]), ["×4 highlighted", "×0.75"]);
+    }
+
+    #[test]
+    fn fix_can_begin_in_a_candidate() {
+        let candidate: Release = ("2.1-rc.1", 2, &[("2.0", 50, 4.0, 2.0)]);
+        let release: Release = ("2.1", 3, &[("2.1-rc.1", 50, 2.0, 1.0)]);
+
+        assert_eq!(describe(&[BAD, candidate, release])[0], "×4 highlighted, fixed in 2.1");
+    }
+
+    #[test]
+    fn early_report_from_a_developer_does_not_hide_a_fix() {
+        let fix: Release = ("2.1", 0, &[("2.0", 50, 4.0, 1.0)]);
+
+        assert_eq!(describe(&[BAD, fix])[0], "×4 highlighted, fixed in 2.1");
     }
 
     #[test]

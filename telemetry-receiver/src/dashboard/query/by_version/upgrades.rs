@@ -38,13 +38,16 @@ impl<'a> UpgradesByOrigin<'a> {
         Self(origins)
     }
 
-    /// Sums the upgrades from the version `since` or newer ones, but from older ones than `before`. `None` is no limit.
-    pub(super) fn between(&self, since: Option<&str>, before: Option<&str>) -> Upgrades {
+    /// Returns the origins from the version `since` on, but older than `before`. `None` is no limit.
+    pub(super) fn origins(&self, since: Option<&str>, before: Option<&str>) -> &[(&'a String, &'a Upgrades)] {
         let older_than = |limit| self.0.partition_point(|(origin, _)| compare_ignoring_commit(origin, limit).is_lt());
-        let origins = self.0.iter().take(before.map_or(usize::MAX, older_than)).skip(since.map_or(0, older_than));
+        self.0.get(since.map_or(0, older_than)..before.map_or(self.0.len(), older_than)).unwrap_or_default()
+    }
 
+    /// Sums the upgrades from these [origins](Self::origins).
+    pub(super) fn between(&self, since: Option<&str>, before: Option<&str>) -> Upgrades {
         let mut sum = Upgrades::default();
-        for (_, upgrades) in origins {
+        for (_, upgrades) in self.origins(since, before) {
             sum.merge(upgrades);
         }
         sum
