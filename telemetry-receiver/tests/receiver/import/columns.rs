@@ -45,12 +45,14 @@ fn summary_counts_the_reports_that_lack_the_identifier_of_the_catalogue() {
 }
 
 #[test]
-fn summary_counts_the_kurrentdb_reports_that_lack_an_identifier() {
-    let mut node = row(1, 0);
-    node["body"]["environment"] = json!({ "coreCount": 4 });
+fn summary_counts_the_kurrentdb_leaders_that_lack_an_identifier() {
+    let mut rows = [0, 1, 2].map(|second| row(1, second));
+    rows[0]["body"]["cluster"] = json!({ "nodeState": "Leader", "leaderId": uuid(1), "nodeId": uuid(1) });
+    rows[1]["body"]["cluster"] = json!({ "nodeState": "Follower", "leaderId": uuid(1), "nodeId": uuid(2) });
+    rows[2]["body"]["environment"] = json!({ "coreCount": 4 });
 
-    let summary = TestReceiver::start().import(&TABLE, [node, row(2, 1)]);
-    assert_contains(&summary, "Imported 2 reports\n1 report had no persistent identifier in database.firstEpochId");
+    let summary = TestReceiver::start().import(&TABLE, rows);
+    assert_contains(&summary, "Imported 3 reports\n1 report had no persistent identifier in database.firstEpochId");
 }
 
 #[test]
