@@ -203,6 +203,7 @@ fn invalid_connection_settings_are_refused_unless_the_url_overrides_them() {
         ("useSSL=true", &[], &unknown_parameter),
         ("tls=true", &[], &unknown_parameter),
         ("sslmode=require&ssl=true", &[], VERIFIED),
+        ("sslsni=0", &[("PGSSLMODE", Path::new("require"))], VERIFIED),
         ("", &[("PGOPTIONS", not_utf8)], "invalid PGOPTIONS: expected UTF-8 text"),
         ("sslmode=require", &[("PGSSLMODE", Path::new("required")), ("PGPORT", Path::new("1,2"))], VERIFIED),
     ] {

@@ -223,7 +223,8 @@ fn known_parameters(query: &str) -> Result<Vec<Parameter<'_>>, String> {
 
     // Other drivers spell it `ssl-mode`, `useSSL` or `tls`. Without it, the connection could be unencrypted.
     let is_about_tls = |name: &str| ["ssl", "tls"].iter().any(|word| name.to_lowercase().contains(word));
-    if last_value(&known, "sslmode").is_none() && unknown.iter().any(|parameter| is_about_tls(parameter.name)) {
+    let has_mode = last_value(&known, "sslmode").is_some() || !variable("PGSSLMODE").is_empty();
+    if !has_mode && unknown.iter().any(|parameter| is_about_tls(parameter.name)) {
         return Err(format!("unknown TLS parameter in the database URL: expected sslmode, with {SSL_MODES}"));
     }
 
