@@ -46,13 +46,14 @@ fn summary_counts_the_reports_that_lack_the_identifier_of_the_catalogue() {
 
 #[test]
 fn summary_counts_the_kurrentdb_leaders_that_lack_an_identifier() {
-    let mut rows = [0, 1, 2].map(|second| row(1, second));
+    let mut rows = [0, 1, 2, 3].map(|second| row(1, second));
     rows[0]["body"]["cluster"] = json!({ "nodeState": "Leader", "leaderId": uuid(1), "nodeId": uuid(1) });
     rows[1]["body"]["cluster"] = json!({ "nodeState": "Follower", "leaderId": uuid(1), "nodeId": uuid(2) });
     rows[2]["body"]["environment"] = json!({ "coreCount": 4 });
+    rows[3]["body"]["cluster"] = json!({ "nodeState": "Leader", "leaderId": uuid(3), "nodeId": uuid(3) });
 
     let summary = TestReceiver::start().import(&TABLE, rows);
-    assert_contains(&summary, "Imported 3 reports\n1 report had no persistent identifier in database.firstEpochId");
+    assert_contains(&summary, "Imported 4 reports\n2 reports had no persistent identifier in database.firstEpochId");
 }
 
 #[test]
