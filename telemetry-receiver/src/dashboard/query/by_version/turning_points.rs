@@ -147,16 +147,18 @@ impl<'a> Evidence<'a> {
 impl OpenHighlight<'_> {
     /// `level_after_fall` is the version's level, if it clearly lowered the field.
     fn is_fixed_by(&self, version: &Evidence<'_>, level_after_fall: Option<f64>) -> bool {
-        if level_after_fall.is_some_and(|level| is_undone(self.rise, level / self.level)) {
-            return true;
+        // A version that came out earlier, like the next major one before a bad hotfix, fixes it only for those who move.
+        let bad = self.version;
+        let direct = version.upgrades.between(Some(bad.sort_key), None).sums.averages();
+        if version.first_report < bad.first_report && direct.is_none() {
+            return false;
         }
 
         // If a release is withdrawn, everyone rolls back and no upgrade shows the fix. But those who skipped it are
-        // unharmed. They must come from the state that it inherited, or an earlier fix would pass for this one. And
-        // nobody has skipped a hotfix that was released after their version.
-        let skipped = version.upgrades.between(self.since, Some(self.version.sort_key)).sums.averages();
-        version.first_report >= self.version.first_report
-            && skipped.is_some_and(|skipped| is_unharmed(skipped, version.control))
+        // unharmed. They must come from the state that it inherited, or an earlier fix would pass for this one.
+        let skipped = version.upgrades.between(self.since, Some(bad.sort_key)).sums.averages();
+        level_after_fall.is_some_and(|level| is_undone(self.rise, level / self.level))
+            || skipped.is_some_and(|skipped| is_unharmed(skipped, version.control))
     }
 }
 
@@ -317,9 +319,11 @@ mod tests {
     #[test]
     fn hotfix_is_not_fixed_by_an_earlier_release() {
         let hotfix: Release = ("1.0.1", 9, &[("1.0", 50, 1.0, 4.0)]);
-        let release: Release = ("2.0", 2, &[("1.0", 50, 1.0, 1.0)]);
+        let unchanged: Release = ("2.0", 2, &[("1.0", 50, 1.0, 1.0)]);
+        let better: Release = ("2.0", 2, &[("1.0", 50, 1.0, 0.5)]);
 
-        assert_eq!(describe(&[hotfix, release])[0], "×4 highlighted");
+        assert_eq!(describe(&[hotfix, unchanged])[0], "×4 highlighted");
+        assert_eq!(describe(&[hotfix, better])[0], "×4 highlighted");
     }
 
     #[test]
