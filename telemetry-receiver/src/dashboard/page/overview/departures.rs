@@ -143,7 +143,7 @@ fn why_no_days(departures: &Departures) -> &'static str {
     if departures.is_filter_too_new {
         "A departure takes over two weeks of silence, and the filter's values aren't known that far back."
     } else if departures.has_expired_days {
-        "Too many days have expired to tell who left. That takes over three weeks of reports, so raise --retention."
+        "Too many days have expired to tell who left. That takes over three weeks of recent reports, and a --retention that keeps them."
     } else {
         "It is too early to tell. An installation has left if it reported at least weekly, and has then been silent for \
          over two weeks."
